@@ -89,7 +89,7 @@ public sealed partial class BadInputTests
             c.Healthcheck = new HealthConfig { Test = { "CMD", "test", "-e", "/volume/new" }, Interval = Seconds(1), Retries = 1000 };
         });
         spec.Task.Resources = new() { Limits = new() { MemoryBytes = 64 << 20, NanoCpus = 500_000_000 } };
-        spec.Task.LogDriver = new Api.Driver { Name = "json-file", Options = { ["max-size"] = "1m" } };
+        spec.Task.LogDriver = new Api.Driver { Options = { ["max-size"] = "1m" } };
         await on.Client.Services.CreateAsync(spec, Cancel);
 
         ApiTask task = await on.UntilRunsAsync("oldest");
@@ -99,7 +99,7 @@ public sealed partial class BadInputTests
         Assert.Equal("healthy", container.State.Health?.Status);
         Assert.Equal(
             (64L << 20, 100_000, 50_000), (container.HostConfig!.Memory, container.HostConfig.CPUPeriod, container.HostConfig.CPUQuota));
-        Assert.Equal("1m", container.HostConfig.LogConfig!.Config!["max-size"]);
+        Assert.Equal(("json-file", "1m"), (container.HostConfig.LogConfig!.Type, container.HostConfig.LogConfig.Config!["max-size"]));
         await on.Ctl.SucceedAsync("service", "rm", "oldest");
     }
 

@@ -88,9 +88,9 @@ internal static class ClusterCommands
             fields.AddLine(string.Create(CultureInfo.InvariantCulture, $"  Data Path Port: {cluster.VXLANUDPPort}"));
         }
 
-        if (spec.TaskDefaults?.LogDriver is { Name.Length: > 0 } driver)
+        if (spec.TaskDefaults?.LogDriver is { } driver)
         {
-            fields.AddLine("Default Log Driver: " + driver.Name);
+            fields.AddLine("Default Log Driver: " + WorkFields.GetName(driver));
             foreach ((string key, string value) in driver.Options.OrderBy(static o => o.Key, StringComparer.Ordinal))
             {
                 fields.AddLine($"  {key}={value}");

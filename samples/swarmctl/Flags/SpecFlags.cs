@@ -33,8 +33,7 @@ internal static class SpecFlags
             return current;
         }
 
-        Cli.Require(name is { Length: > 0 } || current is not null, "--log-opt needs --log-driver");
-        var driver = new Driver { Name = name ?? current!.Name };
+        var driver = new Driver { Name = name ?? current?.Name ?? "" };
         ReplacePairs(driver.Options, options ?? []);
         return driver;
     }

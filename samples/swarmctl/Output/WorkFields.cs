@@ -48,12 +48,15 @@ internal static class WorkFields
         }
 
         PolicyFields.Add(fields, spec?.Restart, indent);
-        if (spec?.LogDriver is { Name.Length: > 0 } driver)
+        if (spec?.LogDriver is { } driver)
         {
-            fields.Add(indent + "Log Driver", driver.Name);
+            fields.Add(indent + "Log Driver", GetName(driver));
             fields.AddLabels(indent + " Options", indent + "  ", driver.Options);
         }
     }
+
+    /// <summary>Gets the name of a log driver. A driver without a name only has options.</summary>
+    public static string GetName(Driver logDriver) => logDriver.Name.Length > 0 ? logDriver.Name : "default of the Docker Engine";
 
     private static void Container(FieldList fields, ContainerSpec container, string indent)
     {

@@ -101,7 +101,9 @@ internal static partial class ContainerPlanner
             DNSOptions = OrNull(spec.DnsConfig?.Options),
             SecurityOpt = OrNull(SecurityOptions.Of(spec, context.Dependencies)),
         };
-        if ((task.LogDriver ?? task.Spec.LogDriver) is { Name.Length: > 0 } driver)
+
+        // Without a name, the options apply to the default driver of the engine.
+        if ((task.LogDriver ?? task.Spec.LogDriver) is { } driver)
         {
             host.LogConfig = new LogConfig
             {

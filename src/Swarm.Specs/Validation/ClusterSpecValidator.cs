@@ -17,7 +17,6 @@ internal static class ClusterSpecValidator
             || expiry >= SwarmDefaults.MinNodeCertificateExpiry);
         SpecRules.ClusterHeartbeat.Require(
             CommonValidator.ToTimeSpan(spec.Dispatcher?.HeartbeatPeriod, "heartbeat period") is not { Ticks: < 0 });
-        CommonValidator.Driver(spec.TaskDefaults?.LogDriver);
         foreach (ExternalCA authority in spec.CaConfig?.ExternalCas ?? [])
         {
             SpecRules.ClusterExternalCa.Require(

@@ -16,7 +16,6 @@ internal static class TaskSpecValidator
         ResourcesValidator.Validate(spec!.Resources);
         Restart(spec.Restart);
         PlacementValidator.Validate(spec.Placement);
-        CommonValidator.Driver(spec.LogDriver);
         foreach (ResourceReference reference in spec.ResourceReferences)
         {
             SpecRules.ResourceReference.Require(

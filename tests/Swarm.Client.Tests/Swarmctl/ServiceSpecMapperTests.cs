@@ -102,7 +102,6 @@ public sealed class ServiceSpecMapperTests
     [InlineData("--name web --runtime process", "--runtime process needs --command")]
     [InlineData("--name web --runtime process --command x --hostname h", "--hostname works only for containers")]
     [InlineData("--name web --image nginx --mode global --replicas 2", "--replicas can only be specified")]
-    [InlineData("--name web --image nginx --log-opt a=b", "--log-opt needs --log-driver")]
     [InlineData("--name web --image nginx --no-healthcheck --health-cmd x", "use --no-healthcheck or --health-cmd, not both")]
     [InlineData("--name web --runtime process --command x --health-cmd x", "--health-cmd works only for containers")]
     [InlineData("--name web --image nginx --running-when-listening", "--running-when-listening works only for processes")]

@@ -103,11 +103,11 @@ public sealed class TaskSpecRuleTests
 
     [Fact]
     public void DriverName_Accepted() =>
-        Specs.Check(static s => s.Task.LogDriver = new Driver { Name = "json-file" });
+        Specs.Check(static s => s.Task.LogDriver = new Driver { Options = { ["max-size"] = "1m" } });
 
     [Fact]
     public void DriverName_Rejected() => SpecRules.DriverName.Rejects(
-        static () => Specs.Check(static s => s.Task.LogDriver = new Driver()));
+        static () => SpecValidator.Validate(new NetworkSpec { Annotations = new() { Name = "back" }, DriverConfig = new Driver() }));
 
     [Fact]
     public void ResourceReference_Accepted() =>
