@@ -54,7 +54,7 @@ public sealed class MetricsListenerTests : IDisposable
         using var http = new HttpClient { Timeout = TestLimits.Hang };
         string ready = "";
         await Eventually.TrueAsync(
-            "the node is ready",
+            "the node is healthy",
             async () =>
             {
                 try
@@ -62,7 +62,9 @@ public sealed class MetricsListenerTests : IDisposable
                     using HttpResponseMessage response = await http.GetAsync(
                         new Uri($"http://{address}/readyz"), TestContext.Current.CancellationToken);
                     ready = await response.Content.ReadAsStringAsync(TestContext.Current.CancellationToken);
-                    return response.IsSuccessStatusCode;
+
+                    // On a slow machine, the node is degraded until its networks have started. This response has the status 200, too.
+                    return response.IsSuccessStatusCode && ready.StartsWith("healthy", StringComparison.Ordinal);
                 }
                 catch (HttpRequestException)
                 {
