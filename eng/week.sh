@@ -5,6 +5,7 @@
 #   eng/week.sh             all steps
 #   eng/week.sh --short     some steps, in about five minutes; ./test.sh --all runs them
 #   eng/week.sh STEP...     only these steps; --list prints their names
+#   eng/week.sh normal_hour an hour of releases and drains, in which no alert may fire; this step is not part of the week
 #   --keep                  after an error, the cluster runs until you press Ctrl-C
 #   --no-compile            uses the programs of the last build
 #
@@ -17,13 +18,13 @@ short=(release drain slow_engine reboot lost_disk)
 steps=() machines=6 all=yes executor=docker keep=no compile=yes
 for argument in "$@"; do
   case "$argument" in
-    -h | --help) sed -n '2,11s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --list) printf '%s\n' "${week[@]}"; exit 0 ;;
     --short) steps=("${short[@]}") machines=4 all=no ;;
     --keep) keep=yes ;;
     --no-compile) compile=no ;;
     *)
-      [[ " ${week[*]} " == *" $argument "* ]] || { echo "Error: unknown step '$argument'. The steps are: ${week[*]}." >&2; exit 2; }
+      [[ " ${week[*]} normal_hour " == *" $argument "* ]] || { echo "Error: unknown step '$argument'. The steps are: ${week[*]}." >&2; exit 2; }
       steps+=("$argument") ;;
   esac
 done
@@ -220,6 +221,20 @@ step_drain() {
   begin "Activate machine $n"
   ctl node activate "node-$n" || die "node-$n was not activated"
   check "$n"
+}
+
+step_normal_hour() {
+  local start=$SECONDS fired
+  while [ $((SECONDS - start)) -lt 3600 ]; do
+    step_release
+    sleep 120
+    step_drain
+    sleep 120
+  done
+  # The checks of the steps miss an alert that ends before them.
+  fired=$(curl -sf http://127.0.0.1:9090/api/v1/query --data-urlencode "query=last_over_time(ALERTS{alertstate='firing'}[$((SECONDS - start))s])")
+  [[ $fired == *'"result":[]'* ]] || die "an alert fired during normal work: $fired"
+  say "No alert fired in $(((SECONDS - start) / 60)) minutes"
 }
 
 step_restart() {
