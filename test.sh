@@ -30,9 +30,9 @@ Raft              1        yes                                                  
 Simulation        1        yes                                                       yes
 Testing           1        yes                                                       yes'
 
-# Tests start hundreds of short processes, which spend most of their time compiling code. The first setting saves a tenth of that time. The
-# second one makes builds of tests shorter.
-export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0
+# Tests start thousands of short processes, which spend most of their time compiling code. The first two settings make this cheaper. With the third
+# one, .NET optimises a method after 8,192 calls instead of 30. With the last one, idle threads sleep at once, and leave the processors to others.
+export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x2000 DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
 
 all=no parts=()
 for argument in "$@"; do
@@ -66,8 +66,10 @@ need_dotnet || fail "the tests need the .NET SDK"
 need curl curl openssl openssl procps pgrep util-linux setsid iproute2 ip iptables iptables nftables nft || fail "the tests need these packages"
 
 echo "== build"
-attended dotnet restore Swarm.sln -v:q || fail "restore failed"
-build_with_dotnet Swarm.sln --no-restore || fail "the build failed"
+# Only the complete run starts swarmd and swarmctl so often that their compilation to machine code saves time.
+[ $all = yes ] && [ ${#parts[@]} -eq 0 ] && precompile=true || precompile=false
+attended dotnet restore Swarm.sln -v:q -p:Precompile=$precompile || fail "restore failed"
+build_with_dotnet Swarm.sln --no-restore -p:Precompile=$precompile || fail "the build failed"
 ./run.sh --build --no-compile || fail "./run.sh --build failed"
 
 # report NAME CODE SECONDS: reads the log of a test project, counts its results and prints them.
