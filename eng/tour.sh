@@ -101,7 +101,8 @@ progress() { # REPLICAS: prints the running replicas until they match, for examp
 
 responds() { [ -S "$SWARM_SOCKET" ] && ctl cluster inspect default; }
 
-nodes_ready() { [ "$(ctl node ls | grep -c ' READY ')" -eq "$1" ]; }
+# If its executor is slow, a new node is READY before it has a name.
+nodes_ready() { [ "$(ctl node ls | awk '/ READY / && $2 != "ACCEPTED"' | wc -l)" -eq "$1" ]; }
 
 no_tasks() { [ "$(ctl task ls --all | awk 'NR > 2' | wc -l)" -eq 0 ]; }
 

@@ -28,8 +28,8 @@ public sealed class PageCommandTests : IAsyncLifetime
             "--listen-remote-api", $"127.0.0.1:{TestCluster.FreePort()}", "--listen-control-api", Socket,
             "--generic-node-resources", "fuse=/dev/fuse,license=3");
         await Eventually.TrueAsync(
-            "the node is READY",
-            async () => (await Swarmctl.RunAsync(Socket, "node", "ls")).Output.Contains(" READY ", StringComparison.Ordinal),
+            "the node is READY, with its name",
+            async () => (await Swarmctl.RunAsync(Socket, "node", "ls")).Rows.Any(static r => r is [_, _, "ACCEPTED", "READY", ..]),
             () => Task.FromResult(_node.Output));
     }
 

@@ -21,7 +21,7 @@ public sealed partial class DocumentedShell : IDisposable
           done
         }
         responds() { [ -S "$SWARM_SOCKET" ] && bin/swarmctl cluster inspect default; }
-        ready() { [ "$(bin/swarmctl node ls | grep -c ' READY ')" -eq "$1" ]; }
+        ready() { [ "$(bin/swarmctl node ls | awk '/ READY / && $2 != "ACCEPTED"' | wc -l)" -eq "$1" ]; }
         complete() { bin/swarmctl service ls | awk 'NR > 2 { split($4, n, "/"); bad = bad || n[1] != n[2] } END { exit bad || NR < 3 }'; }
         """;
 

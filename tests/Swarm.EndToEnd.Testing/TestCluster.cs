@@ -104,9 +104,10 @@ public sealed class TestCluster : IAsyncDisposable
 
     public Task WaitUntilAsync(string what, Func<Task<bool>> condition) => Eventually.TrueAsync(what, condition, StateAsync);
 
+    /// <summary>Waits until nodes are READY and have names. If its executor is slow, a new node reports its name later.</summary>
     public Task WaitForNodesAsync(int nodes) => WaitUntilAsync(
         $"{nodes} nodes are READY",
-        async () => (await CtlAsync("node", "ls")).Rows.Count(r => r.Contains("READY")) == nodes);
+        async () => (await CtlAsync("node", "ls")).Rows.Count(r => r.Contains("READY") && r[1] != "ACCEPTED") == nodes);
 
     public Task WaitForReplicasAsync(string service, string replicas) => WaitUntilAsync(
         $"service {service} shows {replicas}",

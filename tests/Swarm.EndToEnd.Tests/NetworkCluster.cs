@@ -57,7 +57,8 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
             }
 
             await WaitUntilAsync(
-                "all nodes are READY", async () => (await CtlAsync("node", "ls")).Rows.Count(static r => r.Contains("READY")) == Hosts);
+                "all nodes are READY, with their names",
+                async () => (await CtlAsync("node", "ls")).Rows.Count(static r => r is [_, _, "ACCEPTED", "READY", ..]) == Hosts);
         }
         catch
         {
