@@ -6,6 +6,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone;
+using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -106,9 +107,14 @@ internal static class ConnectionRoutes
         while (true)
         {
             IReadOnlyList<JsonElement> networks = await EngineNetworks.ListAsync(request);
-            if (networks.Any(n => EngineNetworks.GetText(n, "Name") == reference && (network is null || EngineNetworks.GetClusterNetworkId(n) is null)))
+            if (networks.Any(n => EngineNetworks.GetText(n, "Name") == reference && EngineNetworks.GetClusterNetworkId(n) is null))
             {
                 return null;
+            }
+
+            if (network is null && FindLatest(networks, reference, isNew) is { } latest)
+            {
+                return latest;
             }
 
             if (isNew && network is { Spec.Attachable: false })
@@ -128,7 +134,11 @@ internal static class ConnectionRoutes
                 return name;
             }
 
-            if (network is not { Spec.Attachable: true } || network.IsNodeLocal() || networks.Count == 0 || time.GetElapsedTime(start) >= MaxWait)
+            // A worker cannot know whether a network is new or does not exist.
+            bool canAppear = network is { Spec.Attachable: true } ? !network.IsNodeLocal()
+                : isNew && request.Node.Node.Status.State == SwarmNodeState.Worker
+                    && !networks.Any(n => EngineNetworks.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
+            if (!canAppear || networks.Count == 0 || time.GetElapsedTime(start) >= MaxWait)
             {
                 return null;
             }
@@ -136,4 +146,18 @@ internal static class ConnectionRoutes
             await Task.Delay(CheckInterval, time, request.Aborted);
         }
     }
+
+    // While containers use a removed network of the cluster, the engine has its successor under a second name, which ends with the driver.
+    private static string? FindLatest(IReadOnlyList<JsonElement> networks, string name, bool isNew)
+    {
+        JsonElement[] own = [.. networks.Where(static n => EngineNetworks.GetClusterNetworkId(n) is not null)];
+        JsonElement[] named = Array.FindAll(own, n => EngineNetworks.GetText(n, "Name") == name);
+        return named is not [var first, ..] ? null
+            : own.Where(n => isNew && EngineNetworks.GetText(n, "Name") == $"{name}-{EngineNetworks.GetText(n, "Driver")}"
+                    && EngineNetworks.GetClusterNetworkId(n) != EngineNetworks.GetClusterNetworkId(first) && GetCreation(n) > GetCreation(first))
+                .Select(static n => EngineNetworks.GetText(n, "Name")).FirstOrDefault(name);
+    }
+
+    private static DateTimeOffset GetCreation(JsonElement network) =>
+        network.TryGetProperty("Created", out JsonElement created) && created.TryGetDateTimeOffset(out DateTimeOffset time) ? time : default;
 }

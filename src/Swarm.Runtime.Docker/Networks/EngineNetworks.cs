@@ -240,6 +240,11 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             if (plan.Replaces is { } old)
             {
                 NetworkResponse outdated = existing.Find(n => n.ID == old);
+                if (network.IsAttachable)
+                {
+                    await _users.DisconnectStoppedAsync(outdated, cancellationToken);
+                }
+
                 if (!await TryRemoveAsync(outdated, cancellationToken))
                 {
                     inUse.Add(old);

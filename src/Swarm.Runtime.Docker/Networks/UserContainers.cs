@@ -40,6 +40,19 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     }
 
     /// <summary>
+    /// Disconnects the stopped containers of users from a network, if no other containers use it. Then a new network can have its name, and the
+    /// containers join that one.
+    /// </summary>
+    public async Task DisconnectStoppedAsync(NetworkResponse network, CancellationToken cancellationToken)
+    {
+        if ((await ListAsync([network.Name], [], cancellationToken)).All(IsOfUser)
+            && (await ListAsync([network.Name], ["running", "paused"], cancellationToken)).Count == 0)
+        {
+            await DisconnectAsync(network, onlyOfUsers: false, cancellationToken);
+        }
+    }
+
+    /// <summary>
     /// Connects a container again that has lost its link to a network. If this is not possible, the container of a task ends, so that the
     /// managers replace the task.
     /// </summary>

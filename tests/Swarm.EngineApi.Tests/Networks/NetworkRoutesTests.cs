@@ -199,6 +199,24 @@ public sealed class NetworkRoutesTests(EngineCluster cluster) : IClassFixture<En
         Assert.Equal("""/containers/create {"HostConfig":{"NetworkMode":"db"}}""", Assert.Single(engine.Changes));
     }
 
+    [Theory]
+    [InlineData("new", "db-swarm-n1")]
+    [InlineData("old", "db")]
+    public async Task Container_OnANodeThatIsNoManager_JoinsTheSuccessorOfARemovedNetwork(string secondId, string expected)
+    {
+        await using var kit = new EngineKit();
+        var engine = new FixedEngine();
+        engine.Objects["/networks"] = $$$"""
+            [{"Name":"db","Driver":"swarm-n1","Created":"2026-01-01T10:00:00.123456789Z","Labels":{"swarm.ext.v1.network.id":"old"}},
+            {"Name":"db-swarm-n1","Driver":"swarm-n1","Created":"2026-01-01T10:00:01Z","Labels":{"swarm.ext.v1.network.id":"{{{secondId}}}"}}]
+            """;
+        EngineApp app = await kit.StartAsync(configure: services => services.AddSingleton<INodeEngine>(engine));
+
+        await app.PostAsync("/containers/create", """{"HostConfig":{"NetworkMode":"db"}}""");
+
+        Assert.Equal($$$"""/containers/create {"HostConfig":{"NetworkMode":"{{{expected}}}"}}""", Assert.Single(engine.Changes));
+    }
+
     [Fact]
     public async Task Container_InANetworkForTasks_HasDockersError()
     {

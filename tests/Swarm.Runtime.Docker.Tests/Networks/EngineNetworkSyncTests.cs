@@ -176,6 +176,18 @@ public class EngineNetworkSyncTests
     }
 
     [Fact]
+    public async Task Update_StoppedContainerOfAUserIsInARemovedNetwork_MovesToTheNewNetworkWithThisName()
+    {
+        var engine = new EngineWithNetworks { Driver = "swarm-n1", Containers = { ["stopped"] = ["back"] }, Stopped = ["stopped"] };
+        engine.Add("back", "node", "old-id");
+        await using var fake = new FakeEngine(engine.AnswerAsync);
+        await UpdateAsync(fake, new ClusterNetworks { Driver = "swarm-n1", Networks = [ClusterNetworks.Of("back", 1) with { IsAttachable = true }] });
+
+        Assert.Equal(["back"], engine.Names);
+        Assert.Equal(["back"], engine.Containers["stopped"]);
+    }
+
+    [Fact]
     public async Task Attachment_Task_RunsUntilItIsStopped()
     {
         await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);
