@@ -107,7 +107,7 @@ public sealed class FilterTests
         ApiTask task = Make.Pending("t", with: t => t.Networks.AddRange([attachment, attachment]));
 
         Assert.Equal(
-            "missing plugin on 1 node: no executor for runtime docker or no network driver overlay", Explain(new PluginFilter(), 1, task));
+            "missing plugin on 1 node: no network driver overlay or no executor for runtime docker", Explain(new PluginFilter(), 1, task));
     }
 
     [Theory]
@@ -149,7 +149,7 @@ public sealed class FilterTests
             t.Spec.LogDriver = new Driver { Name = "syslog" };
         });
         Assert.Equal(
-            "missing plugin on 1 node: no executor for runtime docker or no volume driver nfs or no log driver syslog",
+            "missing plugin on 1 node: no log driver syslog or no volume driver nfs or no executor for runtime docker",
             Explain(new PluginFilter(), 1, container));
     }
 

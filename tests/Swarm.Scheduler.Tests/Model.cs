@@ -81,7 +81,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
     }
 
     private static string Missing(ApiTask task) => string.Join(" or ", task.Networks.Select(n => "no network driver " + n.Network.DriverState.Name)
-        .Prepend("no executor for runtime " + (task.Spec.Generic?.Kind ?? "docker")));
+        .Append("no executor for runtime " + (task.Spec.Generic?.Kind ?? "docker")));
 
     private Node Best(ApiTask task, ReadOnlySpan<string> labels, List<Node> all, List<Node> fitting)
     {

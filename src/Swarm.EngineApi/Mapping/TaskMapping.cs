@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.EngineApi.Messages;
 using ApiTask = Swarm.Api.Objects.Task;
 using TaskStatus = Swarm.Api.Objects.TaskStatus;
@@ -52,7 +53,9 @@ internal static class TaskMapping
     {
         string reason = TaskReasons.Of(task);
         return reason.StartsWith("unhealthy container", StringComparison.Ordinal) ? "dockerexec: " + reason
-            : reason.Length == 0 && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous ? "previous task: " + previous
-            : reason;
+            : reason.Length > 0 || !slot.Any() ? reason
+            : task.ObservedState() == TaskState.Complete && task.JobIteration is null ? "the work has ended, but only jobs complete: use --mode replicated-job"
+            : task.ObservedState() < TaskState.Running && TaskReasons.OfPrevious(task, slot) is { Length: > 0 } previous ? "previous task: " + previous
+            : "";
     }
 }

@@ -7,6 +7,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Mapping;
 using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Networks;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
@@ -99,6 +100,7 @@ internal static class ServiceRoutes
         List<string>? warnings = await AddDigestAsync(request, spec);
         CreateServiceResponse created = await request.Control.CreateServiceAsync(
             new CreateServiceRequest { Spec = spec }, cancellationToken: request.Aborted);
+        warnings = await AddMissingNodesAsync(request, created.Service, warnings);
         await request.WriteAsync(new DockerServiceCreated { Id = created.Service.Id, Warnings = warnings }, StatusCodes.Status201Created);
     }
 
@@ -129,9 +131,10 @@ internal static class ServiceRoutes
             "previous" => Rollback.Previous,
             var other => throw Fail($"unrecognized rollback option {other}"),
         };
-        await request.Control.UpdateServiceAsync(
+        UpdateServiceResponse updated = await request.Control.UpdateServiceAsync(
             new UpdateServiceRequest { ServiceId = stored.Id, ServiceVersion = version, Spec = spec, Rollback = rollback },
             cancellationToken: request.Aborted);
+        warnings = await AddMissingNodesAsync(request, updated.Service, warnings);
         await request.WriteAsync(new DockerServiceUpdated { Warnings = warnings });
     }
 
@@ -183,6 +186,20 @@ internal static class ServiceRoutes
                     + "possibly leading to different nodes running different\nversions of the image.\n",
             ];
         }
+    }
+
+    // A global service without a suitable node has no task that could show a reason. The docker command would wait without a word.
+    private static async Task<List<string>?> AddMissingNodesAsync(EngineRequest request, Service service, List<string>? warnings)
+    {
+        if (service.Spec.ModeCase is not (Mode.Global or Mode.GlobalJob) || await NetworkRoutes.TryReadStateAsync(request) is not { } state)
+        {
+            return warnings;
+        }
+
+        Node[] nodes = [.. state.All<Node>()];
+        ServiceStory story = ServiceStory.Of(service, [], nodes, request.Get<TimeProvider>().GetUtcNow());
+        return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length ? warnings
+            : [.. warnings ?? [], $"service {service.Spec.Annotations.Name} waits, because no node can run it. {first.Node}: {first.Text}"];
     }
 
     private static string GetName(Mode? mode) => mode switch

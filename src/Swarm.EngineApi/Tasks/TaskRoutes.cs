@@ -44,11 +44,17 @@ internal static class TaskRoutes
                     && filters.MatchesLabels("label", t.ServiceAnnotations?.Labels)
                     && (states.Count == 0 || states.Contains(t.DesiredState))
                     && ClusterObjects.MatchesRuntime(filters, t.Spec)
+                    && !IsAbandoned(state, t)
                     && (!mustBeUpToDate || IsUpToDate(state, t)))
-                .Select(t => TaskMapping.ToDocker(t, slots is null || t.ObservedState() >= TaskState.Running ? [] : slots[GetSlot(t)])),
+                .Select(t => TaskMapping.ToDocker(t, slots is null || t.ObservedState() == TaskState.Running ? [] : slots[GetSlot(t)])),
         ];
         await request.WriteAsync(tasks);
     }
+
+    // 'docker stack rm' waits until the tasks of its services have ended. A node that is down cannot report this.
+    private static bool IsAbandoned(IStoreReader state, ApiTask task) =>
+        task is { DesiredState: TaskState.Remove, ServiceId.Length: > 0 } && state.Get<Service>(task.ServiceId) is null
+        && state.Get<Node>(task.NodeId)?.Status?.State == NodeStatus.Types.State.Down;
 
     // In a global service, each node is a slot.
     private static object GetSlot(ApiTask task) => (task.ServiceId, task.Slot, task.Slot == 0 ? task.NodeId : "");

@@ -60,9 +60,10 @@ internal sealed class RequiredDrivers
     /// <summary>Describes all that a node can lack. Each node can lack a different driver.</summary>
     public string DescribeMissing()
     {
+        // The docker command shows only the start of this text. So the drivers that nodes often lack come first.
         IEnumerable<string> missing =
-            [$"no executor for runtime {_runtime}", .. _drivers.Select(static d => $"no {d.Type.ToLowerInvariant()} driver {d.Name}")];
-        return string.Join(" or ", _logDriver.Length > 0 ? missing.Append($"no log driver {_logDriver}") : missing);
+            [.. _drivers.Select(static d => $"no {d.Type.ToLowerInvariant()} driver {d.Name}"), $"no executor for runtime {_runtime}"];
+        return string.Join(" or ", _logDriver.Length > 0 ? missing.Prepend($"no log driver {_logDriver}") : missing);
     }
 
     private bool AreListed(RepeatedField<PluginDescription> plugins)

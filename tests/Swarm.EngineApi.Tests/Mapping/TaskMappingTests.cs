@@ -34,6 +34,17 @@ public sealed class TaskMappingTests
         Assert.Equal("", TaskMapping.ToDocker(next).Status.Err);
     }
 
+    // The docker command waits until the task runs, also if its restart condition is "none".
+    [Fact]
+    public void ToDocker_TaskOfAServiceHasCompleted_SaysWhyTheCommandWaits()
+    {
+        ApiTask ended = Create("a", 1, new TaskStatus { State = TaskState.Complete });
+        ApiTask ofJob = ended.WithJobIteration(new() { Index = 1 });
+
+        Assert.StartsWith("the work has ended", TaskMapping.ToDocker(ended, [ended]).Status.Err, StringComparison.Ordinal);
+        Assert.Equal(("", ""), (TaskMapping.ToDocker(ended).Status.Err, TaskMapping.ToDocker(ofJob, [ofJob]).Status.Err));
+    }
+
     private static ApiTask Create(string id, long time, TaskStatus status) => new()
     {
         Id = id, Meta = new Meta { CreatedAt = new Timestamp { Seconds = time } }, Status = status, DesiredState = TaskState.Running,

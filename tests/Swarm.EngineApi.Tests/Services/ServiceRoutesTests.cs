@@ -182,6 +182,20 @@ public sealed class ServiceRoutesTests(EngineCluster cluster) : IClassFixture<En
             "unsupported registryAuthFrom value", (await UpdateAsync("options", CreateSpec("options", "a"), "&registryAuthFrom=x")).Error);
     }
 
+    [Fact]
+    public async Task GlobalService_NoNodeIsSuitable_HasAWarningWithTheReason()
+    {
+        const string Spec = """
+            {"Name":"nowhere","TaskTemplate":{"ContainerSpec":{"Image":"a"},"Placement":{"Constraints":["node.labels.disk==fast"]}},"Mode":{"Global":{}}}
+            """;
+
+        foreach (EngineResponse response in (EngineResponse[])[await App.PostAsync("/services/create", Spec), await UpdateAsync("nowhere", Spec)])
+        {
+            string? warning = Assert.Single(response.Json.GetProperty("Warnings").EnumerateArray()).GetString();
+            Assert.StartsWith("service nowhere waits, because no node can run it. ", warning, StringComparison.Ordinal);
+        }
+    }
+
     private static string CreateSpec(string name, string image) =>
         $$"""{"Name":"{{name}}","TaskTemplate":{"ContainerSpec":{"Image":"{{image}}"} },"Mode":{"Replicated":{"Replicas":2} } }""";
 

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Tasks;
@@ -69,6 +71,28 @@ public sealed class TaskRoutesTests(EngineCluster cluster) : IClassFixture<Engin
         EngineResponse response = await App.GetAsync("/tasks/nosuch");
 
         Assert.Equal((404, "task nosuch not found"), (response.Status, response.Error));
+    }
+
+    // Otherwise 'docker stack rm --detach=false' waits until the node returns.
+    [Fact]
+    public async Task List_TaskOfARemovedServiceOnANodeThatIsDown_IsLeftOut()
+    {
+        await using var kit = new EngineKit();
+        EngineApp app = await kit.StartManagerAsync();
+        await app.Node.Manager!.Writer.SubmitAsync("state", static tx =>
+        {
+            foreach (NodeStatus.Types.State state in (NodeStatus.Types.State[])[NodeStatus.Types.State.Down, NodeStatus.Types.State.Ready])
+            {
+                tx.Create(new Node { Id = $"{state}", Spec = new NodeSpec(), Status = new NodeStatus { State = state } });
+                tx.Create(new Api.Objects.Task
+                {
+                    Id = $"on-{state}", NodeId = $"{state}", ServiceId = "removed", Spec = new TaskSpec { Container = new ContainerSpec() },
+                    DesiredState = TaskState.Remove, Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+                });
+            }
+        });
+
+        Assert.Equal(["on-Ready"], (await app.GetAsync("/tasks")).Json.EnumerateArray().Select(static t => t.GetProperty("ID").GetString()));
     }
 
     private static string CreateSpec(string name, string image, int replicas) => $$"""
