@@ -25,15 +25,57 @@ public static class SpecForm
         KeepOrder(spec.Task?.ResourceReferences, stored.Task?.ResourceReferences);
         KeepOrder(spec.Task?.Placement?.Constraints, stored.Task?.Placement?.Constraints);
         KeepOrder(spec.Task?.Resources?.Reservations?.Generic, stored.Task?.Resources?.Reservations?.Generic);
+        if (spec.Task is { } task && IsEmpty(task.LogDriver) && IsEmpty(stored.Task?.LogDriver))
+        {
+            task.LogDriver = stored.Task?.LogDriver?.Clone();
+        }
+
         if (spec.Task?.Container is { } container && stored.Task?.Container is { } known)
         {
             Keep(container, known);
         }
     }
 
+    /// <summary>Adds SwarmKit's defaults for all values of a task that are not set. This does not change the meaning of the spec.</summary>
+    /// <param name="spec">The spec. It does not change.</param>
+    /// <returns>A copy that shares the other values with the spec.</returns>
+    public static TaskSpec WithDefaults(TaskSpec spec)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        TaskSpec filled = spec.ShallowCopy();
+        filled.Placement ??= new Placement();
+        ResourceRequirements resources = (spec.Resources ?? new ResourceRequirements()).ShallowCopy();
+        resources.Limits ??= new Resources();
+        resources.Reservations ??= new Resources();
+        filled.Resources = resources;
+        RestartPolicy restart = (spec.Restart ?? new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any }).ShallowCopy();
+        restart.Delay ??= Duration.FromTimeSpan(SwarmDefaults.RestartDelay);
+        restart.Window ??= new Duration();
+        filled.Restart = restart;
+        if (spec.Container is { } container)
+        {
+            ContainerSpec copy = container.ShallowCopy();
+            copy.StopGracePeriod ??= Duration.FromTimeSpan(SwarmDefaults.StopGracePeriod);
+            copy.PullOptions ??= new ContainerSpec.Types.PullOptions();
+            copy.DnsConfig ??= new ContainerSpec.Types.DNSConfig();
+            filled.Container = copy;
+        }
+
+        return filled;
+    }
+
+    /// <summary>Gets whether two specs describe the same work. Their placement can differ, and a missing value is equal to its default.</summary>
+    /// <param name="first">A spec, or null.</param>
+    /// <param name="second">Another spec, or null.</param>
+    /// <returns>True if a task with one spec needs no restart for the other one.</returns>
+    public static bool HasSameWork(TaskSpec? first, TaskSpec? second) => Equals(first, second)
+        || (first is not null && second is not null && first.Container?.Image == second.Container?.Image
+            && WithDefaults(first.WithPlacement(null)).Equals(WithDefaults(second.WithPlacement(null))));
+
     private static void Keep(ContainerSpec spec, ContainerSpec stored)
     {
         spec.Image = GetFullImage(spec.Image) == GetFullImage(stored.Image) ? stored.Image : spec.Image;
+        spec.StopSignal = GetSignal(spec.StopSignal) == GetSignal(stored.StopSignal) ? stored.StopSignal : spec.StopSignal;
         KeepOrder(spec.Mounts, stored.Mounts, Simplify);
         KeepOrder(spec.Secrets, stored.Secrets, Simplify);
         KeepOrder(spec.Configs, stored.Configs, Simplify);
@@ -48,6 +90,13 @@ public static class SpecForm
             KeepOrder(spec.Env, stored.Env);
         }
 
+        // Each line is an address and its names. The first address of a name has priority.
+        string[] names = [.. spec.Hosts.SelectMany(static h => h.Split(' ', StringSplitOptions.RemoveEmptyEntries).Skip(1))];
+        if (names.Distinct(StringComparer.OrdinalIgnoreCase).Count() == names.Length)
+        {
+            KeepOrder(spec.Hosts, stored.Hosts);
+        }
+
         // Docker's managers store times that the user did not set as 0. For the docker command, this project stores none.
         if (spec.Healthcheck is { } check && stored.Healthcheck is { } known)
         {
@@ -55,6 +104,10 @@ public static class SpecForm
             check.Timeout = Choose(check.Timeout, known.Timeout);
             check.StartPeriod = Choose(check.StartPeriod, known.StartPeriod);
             check.StartInterval = Choose(check.StartInterval, known.StartInterval);
+        }
+        else if (IsEmpty(spec.Healthcheck) && IsEmpty(stored.Healthcheck))
+        {
+            spec.Healthcheck = stored.Healthcheck?.Clone();
         }
     }
 
@@ -69,6 +122,13 @@ public static class SpecForm
     private static Duration? Choose(Duration? desired, Duration? stored) => IsEmpty(desired) && IsEmpty(stored) ? stored?.Clone() : desired;
 
     private static bool IsEmpty(Duration? time) => time is null or { Seconds: 0, Nanos: 0 };
+
+    private static bool IsEmpty(Driver? driver) => driver is null or { Name: "", Options.Count: 0 };
+
+    private static bool IsEmpty(HealthConfig? check) => check is null || (check is { Test.Count: 0, Retries: 0 }
+        && IsEmpty(check.Interval) && IsEmpty(check.Timeout) && IsEmpty(check.StartPeriod) && IsEmpty(check.StartInterval));
+
+    private static string GetSignal(string signal) => (signal.StartsWith("SIG", StringComparison.OrdinalIgnoreCase) ? signal[3..] : signal).ToUpperInvariant();
 
     private static void KeepOrder<T>(RepeatedField<T>? list, RepeatedField<T>? stored, Func<T, T>? simplify = null)
     {
@@ -95,9 +155,19 @@ public static class SpecForm
     }
 
     // Docker's clients know the latest version by the name of the first version. The id decides.
-    private static SecretReference Simplify(SecretReference secret) => secret.SecretId.Length == 0 ? secret : secret.WithSecretName("");
+    private static SecretReference Simplify(SecretReference secret)
+    {
+        SecretReference simple = secret.SecretId.Length == 0 ? secret : secret.WithSecretName("");
+        return secret.File is { } file ? simple.WithFile(Simplify(file, "/run/secrets/")) : simple;
+    }
 
-    private static ConfigReference Simplify(ConfigReference config) => config.ConfigId.Length == 0 ? config : config.WithConfigName("");
+    private static ConfigReference Simplify(ConfigReference config)
+    {
+        ConfigReference simple = config.ConfigId.Length == 0 ? config : config.WithConfigName("");
+        return config.File is { } file ? simple.WithFile(Simplify(file, "/")) : simple;
+    }
+
+    private static FileTarget Simplify(FileTarget file, string folder) => file.WithName(Simplify(file.Name.StartsWith('/') ? file.Name : folder + file.Name));
 
     private static Mount Simplify(Mount mount)
     {

@@ -184,6 +184,28 @@ public sealed partial class UpdateTests : IAsyncDisposable
         Assert.Contains(_world.Running(id), t => t.Id == kept);
     }
 
+    [Theory]
+    [InlineData("""{"restart":{"condition":"ANY"}}""", true)]
+    [InlineData("""{"restart":{"condition":"ANY","delay":"5s","window":"0s"}}""", true)]
+    [InlineData("""{"resources":{"limits":{}},"placement":{}}""", true)]
+    [InlineData("""{"container":{"stopGracePeriod":"10s","dnsConfig":{}}}""", true)]
+    [InlineData("""{"restart":{"condition":"ANY","delay":"0s"}}""", false)]
+    [InlineData("""{"restart":{}}""", false)]
+    [InlineData("""{"container":{"stopGracePeriod":"11s"}}""", false)]
+    public void Update_SpecNamesItsDefaults_KeepsTasks(string added, bool isDefault)
+    {
+        string id = Start(1);
+        string old = _world.MustRunIn(id, 1).Id;
+        _world.UpdateService(id, s =>
+        {
+            TaskSpec task = s.Task.Clone();
+            task.MergeFrom(TaskSpec.Parser.ParseJson(added));
+            return s.WithTask(task);
+        });
+        _world.Advance(20);
+        Assert.Equal(isDefault, old == Assert.Single(_world.Running(id)).Id);
+    }
+
     [Fact]
     public void Update_EndpointChanged_ReplacesTasks()
     {

@@ -76,7 +76,9 @@ internal static class ServiceFailures
             ApiTask newest = slot[^1];
 
             // If the spec is different, an update will replace the task.
-            if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !EndedByItself(newest) || !Equals(newest.Spec, service.Spec.Task))
+            if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !EndedByItself(newest)
+                || !SpecForm.HasSameWork(newest.Spec, service.Spec.Task)
+                || !Equals(newest.Spec?.Placement ?? new Placement(), service.Spec.Task?.Placement ?? new Placement()))
             {
                 continue;
             }

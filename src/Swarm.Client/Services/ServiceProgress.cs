@@ -112,8 +112,6 @@ public sealed record ServiceProgress(
     // If an update does not change the work of a task, the task keeps its old version.
     internal static bool IsCurrent(Service service, ApiTask task) =>
         (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0)
-        || (Equals(WithoutPlacement(task.Spec), WithoutPlacement(service.Spec.Task))
+        || (SpecForm.HasSameWork(task.Spec, service.Spec.Task)
             && Equals(task.Endpoint?.Spec ?? new EndpointSpec(), service.Spec.Endpoint ?? new EndpointSpec()));
-
-    private static TaskSpec? WithoutPlacement(TaskSpec? spec) => spec?.WithPlacement(null);
 }

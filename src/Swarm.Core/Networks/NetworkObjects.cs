@@ -77,6 +77,18 @@ public static class NetworkObjects
     /// <returns>True for each driver except <see cref="Overlay"/>.</returns>
     public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
 
+    /// <summary>Gets whether two services cannot publish these ports at the same time.</summary>
+    /// <param name="port">The port of one service. A published port of 0 has no conflicts.</param>
+    /// <param name="other">The port of the other service.</param>
+    /// <returns>False if both use host mode, because their tasks can run on different nodes.</returns>
+    public static bool ConflictsWith(this PortConfig port, PortConfig other)
+    {
+        ArgumentNullException.ThrowIfNull(port);
+        ArgumentNullException.ThrowIfNull(other);
+        return port.PublishedPort != 0 && port.PublishedPort == other.PublishedPort && port.Protocol == other.Protocol
+            && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
+    }
+
     /// <summary>Gets the VXLAN number.</summary>
     /// <param name="network">The network.</param>
     /// <returns>1 to 16,777,215. 0 if the network is not allocated, or has no number.</returns>

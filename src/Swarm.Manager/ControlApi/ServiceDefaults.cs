@@ -19,7 +19,7 @@ internal static class ServiceDefaults
             return service;
         }
 
-        ServiceSpec filled = spec.WithTask(Fill(spec.Task ?? new TaskSpec()));
+        ServiceSpec filled = spec.WithTask(SpecForm.WithDefaults(spec.Task ?? new TaskSpec()));
         filled.Endpoint ??= new EndpointSpec();
         if (spec.ModeCase is ServiceSpec.ModeOneofCase.Replicated or ServiceSpec.ModeOneofCase.Global)
         {
@@ -28,30 +28,6 @@ internal static class ServiceDefaults
         }
 
         return service.WithSpec(filled);
-    }
-
-    private static TaskSpec Fill(TaskSpec spec)
-    {
-        TaskSpec filled = spec.ShallowCopy();
-        filled.Placement ??= new Placement();
-        ResourceRequirements resources = (spec.Resources ?? new ResourceRequirements()).ShallowCopy();
-        resources.Limits ??= new Resources();
-        resources.Reservations ??= new Resources();
-        filled.Resources = resources;
-        RestartPolicy restart = (spec.Restart ?? new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any }).ShallowCopy();
-        restart.Delay ??= Duration.FromTimeSpan(SwarmDefaults.RestartDelay);
-        restart.Window ??= new Duration();
-        filled.Restart = restart;
-        if (spec.Container is { } container)
-        {
-            ContainerSpec copy = container.ShallowCopy();
-            copy.StopGracePeriod ??= Duration.FromTimeSpan(SwarmDefaults.StopGracePeriod);
-            copy.PullOptions ??= new ContainerSpec.Types.PullOptions();
-            copy.DnsConfig ??= new ContainerSpec.Types.DNSConfig();
-            filled.Container = copy;
-        }
-
-        return filled;
     }
 
     private static UpdateConfig Fill(UpdateConfig? config)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Store;
-using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Orchestration;
 
@@ -29,10 +29,5 @@ public static class PortUse
     }
 
     private static bool Publishes(Service service, PortConfig port) =>
-        (service.Spec?.Endpoint?.Ports ?? []).Concat(service.Endpoint?.Ports ?? []).Any(theirs => Conflicts(theirs, port));
-
-    private static bool Conflicts(PortConfig theirs, PortConfig ours) =>
-        theirs.PublishedPort == ours.PublishedPort
-        && theirs.Protocol == ours.Protocol
-        && (theirs.PublishMode == PublishMode.Ingress || ours.PublishMode == PublishMode.Ingress);
+        (service.Spec?.Endpoint?.Ports ?? []).Concat(service.Endpoint?.Ports ?? []).Any(port.ConflictsWith);
 }

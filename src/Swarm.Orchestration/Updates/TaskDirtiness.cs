@@ -11,10 +11,12 @@ namespace Swarm.Orchestration.Updates;
 internal static class TaskDirtiness
 {
     private static readonly EndpointSpec NoEndpoint = new();
+    private static readonly Placement NoPlacement = new();
 
     /// <summary>
     /// Whether a task must be replaced to match its service. A task is not replaced if the spec versions are equal, or if the task spec and
-    /// the endpoint spec are equal. It is also not replaced if only the placement changed and its node is still suitable.
+    /// the endpoint spec are equal. A missing value is equal to its default. It is also not replaced if only the placement changed and its node
+    /// is still suitable.
     /// </summary>
     public static bool IsDirty(ApiTask task, Service service, Node? node)
     {
@@ -34,7 +36,8 @@ internal static class TaskDirtiness
             return false;
         }
 
-        if (current is null || desired is null)
+        // A new image is the most frequent change, and needs no copies of the specs.
+        if (current is null || desired is null || current.Container?.Image != desired.Container?.Image)
         {
             return true;
         }
@@ -46,16 +49,8 @@ internal static class TaskDirtiness
             desired = WithoutPullOptions(desired);
         }
 
-        if (Equals(current, desired))
-        {
-            return false;
-        }
-
-        // A new image is much more frequent than another placement, and needs no copies of the specs.
-        return Equals(current.Placement, desired.Placement)
-            || !Equals(current.WithPlacement(null), desired.WithPlacement(null))
-            || node is null
-            || !NodeFit.Allows(desired, node);
+        return !SpecForm.HasSameWork(current, desired)
+            || (!(current.Placement ?? NoPlacement).Equals(desired.Placement ?? NoPlacement) && (node is null || !NodeFit.Allows(desired, node)));
     }
 
     private static TaskSpec WithoutPullOptions(TaskSpec spec) =>
