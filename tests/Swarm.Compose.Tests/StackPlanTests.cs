@@ -279,6 +279,63 @@ public sealed class StackPlanTests
         Assert.Equal("v10", api.ResourceReferences[0].ResourceId);
     }
 
+    [Theory]
+    [InlineData("services: { a: { image: x, ports: ['80:80'] } }", "service st_a needs port 80, but it is already in use by service st_web")]
+    [InlineData("services: { a: { image: x, ports: ['82:80'] } }", "service st_a needs port 82, but it is already in use by service st_other")]
+    [InlineData("services: { a: { image: x, ports: ['9:9'] }, b: { image: x, ports: ['9:9'] } }", "service st_b needs port 9,")]
+    [InlineData("services: { web: { image: x, ports: ['81:80'] }, api: { image: x, ports: ['80:80'] } }", "the services st_web and st_api exchange")]
+    [InlineData("services: { other: { image: x } }", "service st_other exists, but does not belong to stack st")]
+    [InlineData("services: { web: { image: x, deploy: { mode: global } } }", "the mode of service st_web cannot change")]
+    [InlineData("services: { a: { image: x } }\nnetworks: { default: { name: shared } }", "network shared exists, but does not belong to stack st")]
+    [InlineData(
+        "services: { a: { image: x } }\nnetworks: { default: { ipam: { config: [{ subnet: 10.5.0.0/16 }] } } }",
+        "the subnet 10.5.0.0/16 of network st_default overlaps with network st_back")]
+    public void Create_ConflictWithTheCluster_IsRejectedBeforeAnyChange(string file, string start) => Assert.StartsWith(
+        start, Assert.Throws<SwarmException>(() => Plan(Composed.Read(file), CreateClusterWithPorts())).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void Create_PortOfAServiceThatIsPruned_IsFree() => Assert.Contains(
+        "Creating service st_a", Plan(Composed.Read("services: { a: { image: x, ports: ['80:80'] } }"), CreateClusterWithPorts(), prune: true));
+
+    [Fact]
+    public void Order_PortMovesToAnotherService_UpdatesItsFormerServiceFirst()
+    {
+        Stack stack = Composed.Read("services: { a: { image: x, ports: ['80:80'] }, web: { image: x } }");
+
+        Assert.Equal(
+            ["st_web", "st_a"], StackConflicts.Order(stack.Services, CreateClusterWithPorts().Deployed).Select(static s => s.Annotations.Name));
+    }
+
+    [Fact]
+    public void Read_NumberWithoutQuotes_HasDockersTextAndAWarning()
+    {
+        Stack stack = Composed.Read("""
+            services:
+              web:
+                image: x
+                environment:
+                  A: 1.50
+                  B: "1.50"
+                  C: ${NONE:-1.50}
+            """);
+
+        Assert.Equal(["A=1.5", "B=1.50", "C=1.50"], stack.Services[0].Task.Container.Env);
+        Assert.EndsWith("1.50 becomes 1.5, as in Docker: add quotes to keep it", Assert.Single(stack.Warnings).Message, StringComparison.Ordinal);
+    }
+
+    private static Cluster CreateClusterWithPorts()
+    {
+        var cluster = Cluster.Of(Composed.Read("""
+            services:
+              web: { image: x, ports: ['80:80'], networks: [back] }
+              api: { image: x, ports: ['81:80'], networks: [back] }
+              other: { image: x, ports: ['82:80'], networks: [back] }
+            networks: { back: { ipam: { config: [{ subnet: 10.5.1.0/24 }] } } }
+            """));
+        cluster.Services.Find(static s => s.Id == "st_other-id")!.Spec.Annotations.Labels.Clear();
+        return cluster;
+    }
+
     private static string[] Plan(Stack stack, Cluster cluster, bool prune = false) =>
         [.. StackPlan.Create(stack, cluster.Deployed, prune).Select(static c => c.ToString())];
 

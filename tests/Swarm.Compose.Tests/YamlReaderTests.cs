@@ -40,7 +40,14 @@ public sealed class YamlReaderTests
     }
 
     [Theory]
+    [InlineData("1.50 1.0 010 0x1F 1_000 1e3 +5 -0o17 089 .5 True", "1.5 1 8 31 1000 1000 5 -15 89 0.5 true")]
+    [InlineData("0 00x 1.2.3 12:30 - . 1e99 0x 12345678901234567890 yes 1d", "0 00x 1.2.3 12:30 - . 1e99 0x 12345678901234567890 yes 1d")]
+    public void Normalize_ValuesWithoutQuotes_AreDockersTexts(string values, string expected) =>
+        Assert.Equal(expected.Split(' '), values.Split(' ').Select(ComposeText.Normalize));
+
+    [Theory]
     [InlineData("a: 1.10", "1.10", false)]
+    [InlineData("a: x\n---\n", "x", false)]
     [InlineData("a: '~'", "~", false)]
     [InlineData("a: ~", "~", true)]
     [InlineData("a:", "", true)]

@@ -14,7 +14,8 @@ public sealed class SplitWordsTests
     [InlineData("a'b'\"c\"d", "abcd")]
     [InlineData("'' \"\"", "|")]
     [InlineData("a\\ b \\'", "a b|'")]
-    [InlineData("\"a\\\"b\\n\\$\" 'c\\d'", "a\"b\\n$|c\\d")]
+    [InlineData("\"a\\\"b\\n\\$\" 'c\\d'", "a\"bn$|c\\d")]
+    [InlineData("a#b '#c' #d e\nf #", "a#b|#c|f")]
     [InlineData("echo $HOME && x > y", "echo|$HOME|&&|x|>|y")]
     public void SplitWords_CommandLine_HasTheWordsOfAShell(string text, string words) =>
         Assert.Equal(words, string.Join('|', SpecText.SplitWords(text)));

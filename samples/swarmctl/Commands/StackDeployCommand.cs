@@ -74,7 +74,7 @@ internal static class StackDeployCommand
         catch (SwarmException) when (writer.HasCreated)
         {
             await run.Cli.Error.WriteLineAsync(
-                $"The objects above exist now. Solve the problem and repeat the command, or remove them with 'swarmctl stack rm {stack.Name}'.");
+                $"Only a part of stack {stack.Name} is deployed. Solve the problem and repeat the command.");
             throw;
         }
     }

@@ -18,7 +18,6 @@ internal static class ServiceCheck
         (SpecRules.MountSource, "volumes"),
         (SpecRules.MountClusterVolume, "volumes"),
         (SpecRules.SecretTarget, "secrets"),
-        (SpecRules.DriverName, "logging"),
         (SpecRules.StartOrderLabel, "depends_on"),
         (SpecRules.PortRange, "ports"),
         (SpecRules.PortDuplicate, "ports"),

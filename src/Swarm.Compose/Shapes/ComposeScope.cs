@@ -92,7 +92,10 @@ internal sealed class ComposeScope
                 return new ComposeList(list.At, [.. list.Items.Select(Expand)], list.Merge);
             case ComposeScalar scalar when scalar.Text.Contains('$', StringComparison.Ordinal) && !_options.KeepVariables:
                 var plain = new ComposeScalar(scalar.At, ExpandText(scalar.At, scalar.Text, FindVariable), scalar.IsQuoted, scalar.Merge);
-                return plain.IsNull ? new ComposeScalar(scalar.At, plain.Text, isQuoted: true, scalar.Merge) : plain;
+
+                // The value of a variable is a text, also if it looks like a number.
+                bool isText = plain.IsNull || (plain.Text != scalar.Text && ComposeText.Normalize(plain.Text) != plain.Text);
+                return isText ? new ComposeScalar(scalar.At, plain.Text, isQuoted: true, scalar.Merge) : plain;
             default:
                 return node;
         }

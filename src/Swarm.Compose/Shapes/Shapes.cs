@@ -168,12 +168,25 @@ internal static class Shapes
     private static ComposeNode? Apply(Shape shape, ComposeNode node, ComposeScope scope) =>
         node.Merge == MergeMode.Remove ? node : shape(node, scope);
 
+    // With another text than Docker's, the tasks would restart whenever the other program deploys the file.
+    private static ComposeScalar Normalize(ComposeScalar value, ComposeScope scope)
+    {
+        string text = value.IsQuoted ? value.Text : ComposeText.Normalize(value.Text);
+        if (text == value.Text)
+        {
+            return value;
+        }
+
+        scope.Warn(value.At, $"{value.Text} becomes {text}, as in Docker: add quotes to keep it");
+        return new ComposeScalar(value.At, text, isQuoted: true, value.Merge);
+    }
+
     private static ComposeNode ReadPairs(ComposeNode node, ComposeScope scope, Func<ComposePosition, ComposeScalar> createMissing)
     {
         if (node is ComposeMap map)
         {
             return map.With([.. map.Entries.Select(e => e.Value.Merge == MergeMode.Remove ? e
-                : e with { Value = e.Value.IsNull ? createMissing(e.At) : RequireScalar(e.Value) })]);
+                : e with { Value = e.Value.IsNull ? createMissing(e.At) : Normalize(RequireScalar(e.Value), scope) })]);
         }
 
         ComposeScalar[] items = [.. (node as ComposeList ?? throw node.Expected("a mapping or a list")).Items.Select(RequireScalar)];

@@ -14,7 +14,7 @@ public sealed class DeployedStack
 
     /// <summary>Finds the objects of a stack.</summary>
     /// <param name="name">The name of the stack.</param>
-    /// <param name="services">The services of the cluster, or at least those of the stack.</param>
+    /// <param name="services">The services of the cluster. A plan finds conflicts only with these services.</param>
     /// <param name="networks">All networks of the cluster. Services can also use networks of other stacks.</param>
     /// <param name="secrets">All secrets of the cluster.</param>
     /// <param name="configs">All configs of the cluster.</param>
@@ -30,7 +30,8 @@ public sealed class DeployedStack
         _secrets = [.. secrets];
         _configs = [.. configs];
         Name = name;
-        Services = Select(services, static s => s.Spec?.Annotations);
+        AllServices = [.. services];
+        Services = Select(AllServices, static s => s.Spec?.Annotations);
         Networks = Select(_networks, static n => n.Spec?.Annotations);
         Secrets = Select(_secrets, static s => s.Spec?.Annotations);
         Configs = Select(_configs, static c => c.Spec?.Annotations);
@@ -53,6 +54,12 @@ public sealed class DeployedStack
 
     /// <summary>Gets whether the cluster has no object of the stack.</summary>
     public bool IsEmpty => Services.Count + Networks.Count + Secrets.Count + Configs.Count == 0;
+
+    /// <summary>Gets the services of the cluster, also those outside the stack.</summary>
+    internal IReadOnlyList<Service> AllServices { get; }
+
+    /// <summary>Gets the networks of the cluster, also those outside the stack.</summary>
+    internal IReadOnlyList<Network> AllNetworks => _networks;
 
     /// <summary>Finds a service of the stack.</summary>
     /// <param name="name">The name in the cluster.</param>

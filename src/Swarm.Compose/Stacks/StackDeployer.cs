@@ -38,9 +38,10 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         // The services need the ids of the new objects.
         deployed = await client.GetStackAsync(stack.Name, cancellationToken);
         var handles = new List<ServiceHandle>();
-        foreach ((StackChange change, ServiceSpec spec) in Order([.. StackPlan.Create(prepared, deployed).Where(IsDeployedService).Zip(services)]))
+        Dictionary<string, StackChange> changes = StackPlan.Create(prepared, deployed).Where(IsDeployedService).ToDictionary(static c => c.Name);
+        foreach (ServiceSpec spec in StackConflicts.Order(services, deployed))
         {
-            handles.Add(await DeployAsync(change, spec, deployed, cancellationToken));
+            handles.Add(await DeployAsync(changes[spec.Annotations.Name], spec, deployed, cancellationToken));
         }
 
         IReadOnlyList<string> remaining = options.Prune ? await client.PruneStackAsync(stack, this, cancellationToken) : [];
@@ -52,18 +53,6 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
     {
         _changes.Add(value);
         options.Progress?.Report(value);
-    }
-
-    // If another service must complete first, it gets its new spec first. Otherwise its old result would start the update of this service.
-    private static IEnumerable<(StackChange Change, ServiceSpec Spec)> Order(List<(StackChange Change, ServiceSpec Spec)> services)
-    {
-        while (services.Count > 0)
-        {
-            int next = Math.Max(
-                0, services.FindIndex(s => !services.Exists(o => StartOrder.MustComplete(s.Spec.Annotations, o.Spec.Annotations.Name))));
-            yield return services[next];
-            services.RemoveAt(next);
-        }
     }
 
     private static bool IsDeployedService(StackChange change) =>

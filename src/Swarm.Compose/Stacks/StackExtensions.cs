@@ -82,7 +82,7 @@ public static class StackExtensions
         ArgumentNullException.ThrowIfNull(client);
         return new DeployedStack(
             name,
-            await client.Services.ListAsync(new() { Labels = { [StackLabels.Namespace] = name } }, cancellationToken),
+            await client.Services.ListAsync(cancellationToken: cancellationToken),
             await client.Networks.ListAsync(cancellationToken: cancellationToken),
             await client.Secrets.ListAsync(cancellationToken: cancellationToken),
             await client.Configs.ListAsync(cancellationToken: cancellationToken));

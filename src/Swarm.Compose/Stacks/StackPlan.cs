@@ -18,7 +18,10 @@ public static class StackPlan
     /// <param name="deployed">The objects that exist.</param>
     /// <param name="prune">True to remove the objects that the stack no longer contains. Default: false.</param>
     /// <returns>The changes in their order: each object exists while a service needs it.</returns>
-    /// <exception cref="SwarmException">FailedPrecondition: the definition of an existing network or volume has changed.</exception>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the definition of an existing network or volume has changed, or the mode of a service. Or another object has a name,
+    /// a port or a subnet that the stack needs.
+    /// </exception>
     public static IReadOnlyList<StackChange> Create(Stack stack, DeployedStack deployed, bool prune = false)
     {
         ArgumentNullException.ThrowIfNull(stack);
@@ -26,6 +29,7 @@ public static class StackPlan
         VolumeDifference.RequireNone(stack, deployed);
         IEnumerable<Service> removed = deployed.Services
             .Where(d => prune && !stack.Services.Any(s => string.Equals(s.Annotations.Name, ObjectNaming.GetName(d), StringComparison.OrdinalIgnoreCase)));
+        StackConflicts.RequireNone(stack, deployed, removed);
 
         // New data becomes a new version, which the services then use.
         HashSet<string> changed =
@@ -106,7 +110,7 @@ public static class StackPlan
         return spec;
     }
 
-    // The networks of a stack have its label. If a network of somebody else has the same name, its creation fails.
+    // The networks of a stack have its label.
     private static Network? FindOwn(DeployedStack deployed, NetworkSpec network) =>
         deployed.Networks.FirstOrDefault(n => string.Equals(ObjectNaming.GetName(n), network.Annotations.Name, StringComparison.OrdinalIgnoreCase));
 

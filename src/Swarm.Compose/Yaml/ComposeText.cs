@@ -13,6 +13,9 @@ internal static class ComposeText
     /// <summary>The highest mode with all special bits: 07777.</summary>
     public const uint MaxMode = 0xFFF;
 
+    // With more digits, Docker's floating-point numbers lose a part of the value.
+    private const int MaxDigits = 15;
+
     /// <summary>Parses a truth value, with all words of YAML 1.1.</summary>
     /// <param name="text">The text.</param>
     /// <returns>The value.</returns>
@@ -48,5 +51,40 @@ internal static class ComposeText
         uint mode = isOctal ? Convert.ToUInt32(digits, 8) : 0;
         bool isValid = isOctal || uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out mode);
         return isValid && mode <= max ? mode : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use an octal mode such as 0440");
+    }
+
+    /// <summary>Gets the text that Docker makes of a value without quotes. It reads numbers and flags, and writes them again.</summary>
+    /// <param name="text">The value in the file, for example 1.50, 010, 0x1F or True.</param>
+    /// <returns>The shortest form of a number, for example 1.5, 8 or 31. Other texts and very large numbers stay as they are.</returns>
+    public static string Normalize(string text)
+    {
+        if (text is "True" or "TRUE" or "False" or "FALSE")
+        {
+            return text.ToLowerInvariant();
+        }
+
+        if (text is not [(>= '0' and <= '9') or '+' or '-' or '.', ..])
+        {
+            return text;
+        }
+
+        string number = text.Replace("_", "", StringComparison.Ordinal);
+        (string digits, int radix, string valid) = (number[0] is '+' or '-' ? number[1..] : number) switch
+        {
+            ['0', 'x', .. var rest] => (rest, 16, "0123456789abcdefABCDEF"),
+            ['0', 'b', .. var rest] => (rest, 2, "01"),
+            ['0', 'o', .. var rest] => (rest, 8, "01234567"),
+            ['0', .. var rest] => (rest, 8, "01234567"),
+            var rest => (rest, 10, "0123456789"),
+        };
+        if (digits.Length > 0 && !digits.AsSpan().ContainsAnyExcept(valid))
+        {
+            return digits.Length > MaxDigits ? text
+                : (Convert.ToInt64(digits, radix) * (number[0] == '-' ? -1 : 1)).ToString(CultureInfo.InvariantCulture);
+        }
+
+        return decimal.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out decimal value) && number.Length <= MaxDigits
+            && Math.Abs(value) is 0 or (>= 0.0001M and < 1e15M)
+            ? value.ToString("0.###############", CultureInfo.InvariantCulture) : text;
     }
 }

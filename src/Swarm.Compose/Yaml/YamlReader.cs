@@ -61,10 +61,16 @@ internal sealed class YamlReader
         _parser.Consume<DocumentStart>();
         ComposeNode root = ReadNode(start, 0);
         _parser.Consume<DocumentEnd>();
-        if (!_parser.Accept<StreamEnd>(out _))
+
+        // Some files end with the line "---".
+        while (_parser.TryConsume<DocumentStart>(out DocumentStart? next))
         {
-            var second = new ComposePosition(_file, (int)_parser.Current!.Start.Line, "");
-            throw ComposeRules.Yaml.Rejection(second, "the file has a second document");
+            if (!ReadNode(start, 0).IsNull)
+            {
+                throw ComposeRules.Yaml.Rejection(new ComposePosition(_file, (int)next.Start.Line, ""), "the file has a second document");
+            }
+
+            _parser.Consume<DocumentEnd>();
         }
 
         return root;

@@ -102,7 +102,8 @@ public static class SpecText
         return parts;
     }
 
-    /// <summary>Splits a command line into words, with the quotes and backslashes of a shell. Nothing else has a meaning.</summary>
+    /// <summary>Splits a command line into words, with the quotes and comments of a shell. Nothing else has a meaning.</summary>
+    /// <remarks>As in Docker, a backslash outside single quotes protects the next character, and is always removed.</remarks>
     /// <param name="text">The command line.</param>
     /// <returns>The words.</returns>
     /// <exception cref="SwarmException"><see cref="TextRules.Quote"/>: a closing quote is missing.</exception>
@@ -117,10 +118,7 @@ public static class SpecText
             char c = text[i];
             if (c == '\\' && quote != '\'' && i + 1 < text.Length)
             {
-                // In double quotes, a backslash protects only characters that have a meaning there.
-                char next = text[++i];
-                word ??= new StringBuilder();
-                word.Append(quote == '"' && next is not ('"' or '\\' or '$' or '`') ? "\\" : "").Append(next);
+                word = (word ?? new StringBuilder()).Append(text[++i]);
             }
             else if (quote != '\0')
             {
@@ -131,6 +129,10 @@ public static class SpecText
             {
                 word ??= new StringBuilder();
                 quote = c;
+            }
+            else if (c == '#' && word is null)
+            {
+                i = text.IndexOf('\n', i) is >= 0 and var end ? end : text.Length;
             }
             else if (!char.IsWhiteSpace(c))
             {

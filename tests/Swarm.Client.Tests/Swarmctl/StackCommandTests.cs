@@ -217,16 +217,15 @@ public sealed class StackCommandTests : IDisposable
     }
 
     [Fact]
-    public async Task Deploy_PartFails_SaysThatItsObjectsExist()
+    public async Task Deploy_PartFails_SaysThatAPartIsDeployed()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        (await manager.CtlAsync("service", "create", "--name", "st_web", "--image", "nginx")).Succeeded();
-        string path = Write("c.yml", "services: { web: { image: nginx } }");
+        string path = Write("c.yml", "services: { web: { image: nginx, ports: ['4789:80/udp'] } }");
 
         CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
 
         Assert.Equal(1, result.Exit);
-        Assert.Contains("remove them with 'swarmctl stack rm st'", result.Error, StringComparison.Ordinal);
+        Assert.Contains("Only a part of stack st is deployed", result.Error, StringComparison.Ordinal);
     }
 
     [Fact]
