@@ -19,6 +19,35 @@ public sealed class NetworkNamespaceTests
         Assert.Equal(before, Links());
     }
 
+    // These threads start the threads of the pool, which would then open all their sockets in the wrong namespace.
+    [Fact]
+    public void Run_FirstSocketAndProcess_LeaveNoThreadOfDotNetInTheNamespace()
+    {
+        using var ns = NetworkNamespace.Create();
+        ns.Run(static () =>
+        {
+            using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
+            using var process = System.Diagnostics.Process.Start("true");
+            process.WaitForExit();
+        });
+
+        string[] threads = [.. Directory.GetDirectories("/proc/self/task").Where(static t => GetName(t) is ".NET Sockets" or ".NET SigHandler")];
+        Assert.Contains(threads, static t => GetName(t) == ".NET Sockets");
+        Assert.All(threads, static t => Assert.Equal(new FileInfo("/proc/self/ns/net").LinkTarget, new FileInfo(t + "/ns/net").LinkTarget));
+
+        static string GetName(string thread)
+        {
+            try
+            {
+                return File.ReadAllText(thread + "/comm").Trim();
+            }
+            catch (IOException)
+            {
+                return "ended";
+            }
+        }
+    }
+
     [Fact]
     public void Named_IsFoundUntilItIsDeleted_AndItsNameIsTaken()
     {

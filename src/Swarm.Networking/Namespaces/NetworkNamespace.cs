@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma warning disable RS0030 // A network namespace belongs to a thread, so code inside a namespace needs its own thread.
 using System.Globalization;
+using System.Net.Sockets;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
@@ -23,6 +24,17 @@ public sealed class NetworkNamespace : IDisposable
     [ThreadStatic]
     private static NetworkNamespace? _entered;
     private readonly SafeFileHandle _handle;
+
+    // A new thread is in the namespace of the thread that starts it. .NET starts its threads for sockets and signals when they are first needed,
+    // and they start threads of the pool. So they must exist before any code runs in another namespace.
+    static NetworkNamespace()
+    {
+        if (OperatingSystem.IsLinux())
+        {
+            new Socket(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified).Dispose();
+            PosixSignalRegistration.Create(PosixSignal.SIGCONT, static _ => { }).Dispose();
+        }
+    }
 
     private NetworkNamespace(SafeFileHandle handle) => _handle = handle;
 
@@ -152,7 +164,8 @@ public sealed class NetworkNamespace : IDisposable
     /// Processes that the function starts run in the namespace. A nested call runs on the same thread.
     /// </summary>
     /// <typeparam name="T">The type of the result.</typeparam>
-    /// <param name="work">The function. It must be synchronous, because code after an <c>await</c> runs outside the namespace.</param>
+    /// <param name="work">The function. It must be synchronous, because code after an <c>await</c> runs outside the namespace.
+    /// It must not start tasks or timers, because a new thread of the pool would stay in the namespace.</param>
     /// <returns>The result of the function.</returns>
     /// <exception cref="NetlinkException">
     /// This process cannot enter the namespace. Exceptions of the function are thrown unchanged.
