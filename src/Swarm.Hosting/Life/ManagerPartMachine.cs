@@ -89,11 +89,6 @@ internal sealed class ManagerPartMachine(bool followsRole, NodeRole role, bool h
     {
         (_state, HasTried) = (PartState.On, true);
         _steps.OnStarted(now);
-        if (!_steps.IsMemberRemoved)
-        {
-            OnNodeAccepted();
-        }
-
         if (Role == NodeRole.Manager && !_steps.IsMemberRemoved)
         {
             outputs.Add(new NodeLifeOutput.ManagerWorks(isNews));

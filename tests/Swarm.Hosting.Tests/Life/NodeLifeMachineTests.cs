@@ -15,6 +15,21 @@ public sealed class NodeLifeMachineTests
     private readonly NodeLifeMachine _machine = new(followsRole: true, StartTimeout);
     private DateTimeOffset _now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
+    // A manager part starts from its own log, so its start does not show that the other managers accept the node.
+    [Fact]
+    public void RemovedNode_RejectedWhileItsManagerStarts_IsReportedOnce()
+    {
+        List<NodeLifeOutput> outputs = [];
+        var manager = new ManagerPartMachine(followsRole: true, NodeRole.Manager, hasData: true, outputs);
+
+        manager.Advance(DateTimeOffset.UnixEpoch);
+        manager.OnNodeRemoved();
+        manager.OnStarted(isNews: false, DateTimeOffset.UnixEpoch);
+        manager.OnNodeRemoved();
+
+        Assert.Single(outputs.OfType<NodeLifeOutput.NodeRemoved>());
+    }
+
     [Fact]
     public void KnownManager_AgentStartsWithTheManagerPart_AndTheStartDoesNotWaitForeverForALeader()
     {
