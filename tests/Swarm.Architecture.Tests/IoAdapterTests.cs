@@ -23,8 +23,8 @@ public sealed partial class IoAdapterTests
         "src/Swarm.Networking/Namespaces/NetworkNamespace.cs",
         "src/Swarm.Raft/Driver/RaftWorkQueue.cs",
         "src/Swarm.Raft/Storage/Encryption/SystemRandomBytes.cs",
-        "src/Swarm.Runtime.Process/Native/Spawner.cs",
-        "src/Swarm.Security/OperatingSystemCertificateIssuer.cs",
+        "src/Swarm.Runtime/Processes/Native/Spawner.cs",
+        "src/Swarm.Rpc/Security/OperatingSystemCertificateIssuer.cs",
     ];
 
     // src/BannedSymbols.txt must contain at least these members.

@@ -69,7 +69,7 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     [Fact]
     public async Task Readme_OfSpecs_BuildsASpecAndParsesPorts() => Assert.Equal(
         ["web reserves 536870912 bytes", "web 80/Tcp", "dns 53/Udp"],
-        Lines(await DocumentedCode.RunAsync("src/Swarm.Specs/README.md", "PublishOnHost")));
+        Lines(await DocumentedCode.RunAsync("src/Swarm.Core/Specs/README.md", "PublishOnHost")));
 
     private static string[] Lines(string printed) => printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 

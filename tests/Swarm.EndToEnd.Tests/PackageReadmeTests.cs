@@ -10,7 +10,7 @@ public sealed class PackageReadmeTests : IDisposable
 
     [Theory]
     [InlineData("Swarm.Core", "new ThreadPoolMailboxFactory()")]
-    [InlineData("Swarm.Orchestration", "new TaskReaper()")]
+    [InlineData("Swarm.Manager/Orchestration", "new TaskReaper()")]
     [InlineData("Swarm.Runtime", "controller.StartAsync()")]
     public async Task Example_EndsWithoutAnError(string package, string words) =>
         Assert.Empty(await DocumentedCode.RunAsync($"src/{package}/README.md", words));
@@ -21,7 +21,7 @@ public sealed class PackageReadmeTests : IDisposable
         string certificates = Path.Combine(_home, "certificates");
 
         await DocumentedCode.RunAsync(
-            "src/Swarm.Security/README.md", "JoinToken.Parse(", ("/var/lib/my-cluster/certificates", certificates));
+            "src/Swarm.Rpc/Security/README.md", "JoinToken.Parse(", ("/var/lib/my-cluster/certificates", certificates));
 
         Assert.NotEmpty(Directory.GetFiles(certificates));
     }

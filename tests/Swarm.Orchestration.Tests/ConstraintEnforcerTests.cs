@@ -102,7 +102,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     public void NodeCannotStartTheTask_TaskMovesOnce()
     {
         _world.AddNode("n1");
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 5, attempts: 1)));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 5, attempts: 1)));
         _world.AddNode("n2");
 
         string first = Wait(id, "n1");
@@ -127,7 +127,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
             Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = history },
         })));
         _world.AddNode("n1");
-        string id = _world.CreateService(Specs.Replicated("web", 1, s => s.Restart(restart, delay: 5, attempts: 0)));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Restart(restart, delay: 5, attempts: 0)));
         _world.AddNode("n2");
         _world.SetAvailability("n2", other);
 
@@ -150,7 +150,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         _world.SetLabel("n1", "zone", "a");
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s =>
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
         {
             s.Constrain("node.labels.zone==a");
             s.Restart(Condition.Any, delay: 5, attempts: 1);
@@ -160,6 +160,6 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
         return id;
     }
 
-    private string CreateReserved(string name) => _world.CreateService(Specs.Replicated(name, 1, static s =>
+    private string CreateReserved(string name) => _world.CreateService(TestSpecs.Replicated(name, 1, static s =>
         s.Task.Resources = new ResourceRequirements { Reservations = new Resources { MemoryBytes = 3L << 30 } }));
 }

@@ -17,7 +17,7 @@ public sealed class ControllerEventTests : IAsyncDisposable
     public void Task_Fails_IsARestart(bool isGlobal, string restart)
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(isGlobal ? Specs.Global("web") : Specs.Replicated("web", 1));
+        string id = _world.CreateService(isGlobal ? TestSpecs.Global("web") : TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         _world.Events.Clear();
 
@@ -31,7 +31,7 @@ public sealed class ControllerEventTests : IAsyncDisposable
     public void Node_IsDrained_ItsTaskIsRescheduled()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         _world.Events.Clear();
 
@@ -45,7 +45,7 @@ public sealed class ControllerEventTests : IAsyncDisposable
     public void Service_IsNewOrUpdatedOrScaled_ItsTasksAreOnlyPlaced()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         _world.UpdateService(id, static s => s.WithImage("web:2"));
         _world.Advance(10);

@@ -24,7 +24,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
         _world.AddNode("drained", static n => n.Spec.Availability = Availability.Drain);
         _world.AddNode("down", static n => n.Status.State = NodeState.Down);
         _world.AddNode("unknown", static n => n.Status.State = NodeState.Unknown);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         List<ApiTask> tasks = _world.Tasks(id);
         Assert.Equal(["n1", "n2", "n3"], tasks.Select(static t => t.NodeId));
         Assert.All(
@@ -35,7 +35,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     [Fact]
     public void Global_NodeComesAndIsRemoved_TaskFollows()
     {
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         Assert.Empty(_world.Tasks(id));
         _world.AddNode("n1");
         _world.RunAgents();
@@ -48,7 +48,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_NodeDown_HasNoReplacementAndItsTaskContinues()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         _world.RunAgents();
         string old = _world.Running(id).Single(static t => t.NodeId == "n1").Id;
         _world.TakeDown("n1");
@@ -67,7 +67,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_NodeDrainedThenActive_TaskGoesAndComesBack(Condition condition)
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent", s => s.Restart(condition)));
+        string id = _world.CreateService(TestSpecs.Global("agent", s => s.Restart(condition)));
         _world.RunAgents();
         _world.SetAvailability("n1", Availability.Drain);
         _world.RunAgents();
@@ -81,7 +81,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_NodeLeavesAndComesBack_TaskGoesAndComesBack()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         _world.RunAgents();
         _world.Leave("n1");
         _world.RunAgents();
@@ -95,7 +95,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_NodePaused_KeepsItsTaskButIsNeitherRestartedNorUpdated()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         _world.RunAgents();
         string paused = _world.Running(id).Single(static t => t.NodeId == "n1").Id;
         _world.SetAvailability("n1", Availability.Pause);
@@ -116,7 +116,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_PausedNodeOpensAgain_IsUpdatedThen()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         _world.RunAgents();
         _world.SetAvailability("n1", Availability.Pause);
         _world.UpdateService(id, static s => s.WithImage("web:2"));
@@ -132,7 +132,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_Constraints_FollowTheLabelsOfNodes()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent", static s => s.Constrain("node.labels.disk==ssd")));
+        string id = _world.CreateService(TestSpecs.Global("agent", static s => s.Constrain("node.labels.disk==ssd")));
         Assert.Empty(_world.Tasks(id));
         _world.SetLabel("n2", "disk", "ssd");
         _world.RunAgents();
@@ -147,7 +147,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_NewConstraints_EndTasksElsewhereAndKeepThoseThatFit()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         _world.RunAgents();
         string kept = _world.Running(id)[1].Id;
         _world.UpdateService(id, static s => s.WithTask(s.Task.WithPlacement(new Placement { Constraints = { "node.id==n2" } })));
@@ -160,7 +160,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     {
         _world.AddNode("n1", static n => n.Description = Program("1.0.0"));
         _world.AddNode("n2", static n => n.Description = Program("1.0.0"));
-        string id = _world.CreateService(Specs.Global("agent", static s => s.Constrain(Needs("1.0.0"))));
+        string id = _world.CreateService(TestSpecs.Global("agent", static s => s.Constrain(Needs("1.0.0"))));
         _world.RunAgents();
         List<string> old = [.. _world.Running(id).Select(static t => t.Id)];
 
@@ -184,7 +184,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
     public void Global_TaskEnds_RestartsOnTheSameNodeByPolicy()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent", static s => s.Restart(Condition.OnFailure, attempts: 1)));
+        string id = _world.CreateService(TestSpecs.Global("agent", static s => s.Restart(Condition.OnFailure, attempts: 1)));
         _world.RunAgents();
         _world.Report(_world.Running(id)[0].Id, TaskState.Failed);
         _world.Report(_world.Running(id).Single(static t => t.NodeId == "n2").Id, TaskState.Complete);

@@ -71,15 +71,15 @@ public sealed class HistoryTests
         var random = new SeededRandom(seed);
         Order order = random.Next(3) == 0 ? Order.StartFirst : Order.StopFirst;
         world.AddNodes(4);
-        world.CreateService(Specs.Replicated("web", 4, s => s.Update = new UpdateConfig
+        world.CreateService(TestSpecs.Replicated("web", 4, s => s.Update = new UpdateConfig
         {
             Parallelism = (ulong)random.Next(3), FailureAction = UpdateConfig.Types.FailureAction.Continue, Order = order,
         }));
-        world.CreateService(Specs.Global("agent", static s => s.Update = new UpdateConfig
+        world.CreateService(TestSpecs.Global("agent", static s => s.Update = new UpdateConfig
         {
             Parallelism = 1, FailureAction = UpdateConfig.Types.FailureAction.Continue,
         }));
-        world.CreateService(Specs.Replicated(
+        world.CreateService(TestSpecs.Replicated(
             "once", 2, static s => s.Restart(RestartPolicy.Types.RestartCondition.OnFailure, attempts: 2)));
         world.Advance(1);
         int inputs = 0;

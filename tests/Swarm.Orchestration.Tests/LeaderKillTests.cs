@@ -49,7 +49,7 @@ public sealed class LeaderKillTests
         Agents = static world => world.OnRun = static _ => TaskState.Failed,
         Before = static world => world.AddNodes(2),
         Command = static world => world.CreateService(
-            Specs.Replicated("web", 2, static s => s.Restart(Condition.Any, delay: 2, attempts: 3))),
+            TestSpecs.Replicated("web", 2, static s => s.Restart(Condition.Any, delay: 2, attempts: 3))),
     }.RunAsync(static (world, where) =>
     {
         foreach (IGrouping<ulong, ApiTask> slot in world.Tasks(Web).GroupBy(static t => t.Slot))
@@ -66,7 +66,7 @@ public sealed class LeaderKillTests
         Before = static world =>
         {
             Start(world, 6);
-            world.CreateService(Specs.Global("agent"));
+            world.CreateService(TestSpecs.Global("agent"));
             world.Advance(5);
         },
         Command = static world => world.SetAvailability("n1", NodeSpec.Types.Availability.Drain),
@@ -109,7 +109,7 @@ public sealed class LeaderKillTests
     private static void Start(World world, ulong replicas, Action<ServiceSpec>? change = null)
     {
         world.AddNodes(3);
-        world.CreateService(Specs.Replicated("web", replicas, change));
+        world.CreateService(TestSpecs.Replicated("web", replicas, change));
         world.Advance(10);
     }
 

@@ -47,7 +47,7 @@ public sealed class NewLeaderTests : IAsyncDisposable
     [Fact]
     public void NewLeader_UpdateUnderWay_GoesOnWithItsParallelismAndDelay()
     {
-        string id = Start(4, static s => s.Update = new UpdateConfig { Parallelism = 1, Delay = Specs.Seconds(10) });
+        string id = Start(4, static s => s.Update = new UpdateConfig { Parallelism = 1, Delay = TestSpecs.Seconds(10) });
         _world.UpdateService(id, static s => s.WithImage("web:2"));
         _world.Advance(5);
         Assert.Equal(1, Updated(id));
@@ -91,7 +91,7 @@ public sealed class NewLeaderTests : IAsyncDisposable
     private string Start(ulong replicas, Action<ServiceSpec> change)
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", replicas, change));
+        string id = _world.CreateService(TestSpecs.Replicated("web", replicas, change));
         _world.RunAgents();
         return id;
     }

@@ -15,7 +15,7 @@ public sealed class NodeRemovalTests
     {
         await using var world = new World();
         world.AddNodes(1);
-        string id = world.CreateService(Specs.Replicated("web", 3));
+        string id = world.CreateService(TestSpecs.Replicated("web", 3));
         world.RunAgents();
         List<ApiTask> old = world.Running(id);
         world.AddNode("n2");
@@ -33,7 +33,7 @@ public sealed class NodeRemovalTests
     {
         await using var world = new World();
         world.AddNodes(2);
-        string id = world.CreateService(Specs.Replicated("web", 1));
+        string id = world.CreateService(TestSpecs.Replicated("web", 1));
         world.RunAgents();
         ApiTask failed = world.MustRunIn(id, 1);
         world.Report(failed.Id, TaskState.Failed);
@@ -74,7 +74,7 @@ public sealed class NodeRemovalTests
 
     private static void PutLooseTasks(World world, int count)
     {
-        world.CreateService(Specs.Global("any", static s => s.Constrain("node.labels.never==true")));
+        world.CreateService(TestSpecs.Global("any", static s => s.Constrain("node.labels.never==true")));
         for (int i = 0; i < count; i++)
         {
             string id = $"t{i:D3}";

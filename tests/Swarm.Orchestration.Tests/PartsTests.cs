@@ -17,7 +17,7 @@ public sealed class PartsTests
     [Fact]
     public void TaskFactory_Service_SharesItsSpecs()
     {
-        ServiceSpec spec = Specs.Replicated("web", 1, static s => s.Endpoint = new EndpointSpec());
+        ServiceSpec spec = TestSpecs.Replicated("web", 1, static s => s.Endpoint = new EndpointSpec());
         var service = new Service { Id = "s", Spec = spec, SpecVersion = new Api.Objects.Version { Index = 7 } };
         var driver = new Driver { Name = "journald" };
         var cluster = new Cluster { Spec = new ClusterSpec { TaskDefaults = new TaskDefaults { LogDriver = driver } } };
@@ -37,7 +37,7 @@ public sealed class PartsTests
     [Fact]
     public void TaskFactory_NewTasks_ShareEmptyCollectionsUntilOneChanges()
     {
-        var service = new Service { Id = "s", Spec = Specs.Replicated("web", 2) };
+        var service = new Service { Id = "s", Spec = TestSpecs.Replicated("web", 2) };
         ApiTask first = TaskFactory.Create("t1", service, null, 1, "", TaskState.Running, new Timestamp());
         ApiTask second = TaskFactory.Create("t2", service, null, 2, "", TaskState.Running, new Timestamp());
         Assert.Same(first.Networks, second.Networks);
@@ -56,10 +56,10 @@ public sealed class PartsTests
     public void TaskFactory_OwnLogDriverOrNoCluster_TakesWhatThereIs()
     {
         var own = new Driver { Name = "own" };
-        ServiceSpec spec = Specs.Global("web", s => s.Task.LogDriver = own);
+        ServiceSpec spec = TestSpecs.Global("web", s => s.Task.LogDriver = own);
         var service = new Service { Id = "s", Spec = spec };
         Assert.Same(own, TaskFactory.Create("t", service, new Cluster(), 0, "n", TaskState.Running, new Timestamp()).LogDriver);
-        spec = Specs.Global("web");
+        spec = TestSpecs.Global("web");
         Assert.Null(TaskFactory.Create("t", new Service { Spec = spec }, null, 0, "n", TaskState.Running, new Timestamp()).LogDriver);
     }
 

@@ -19,7 +19,7 @@ public sealed class PendingReasonTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         _world.SetAvailability("n2", NodeSpec.Types.Availability.Pause);
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => s.Constrain("node.labels.disk==ssd")));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Constrain("node.labels.disk==ssd")));
         _world.Advance(1);
         Assert.Equal("node-not-ready=1,constraint-not-met=1", PendingReason.Of(_world.MustRunIn(id, 1)));
         Assert.Equal("node-not-ready", PendingReason.MainOf(_world.MustRunIn(id, 1)));
@@ -36,7 +36,7 @@ public sealed class PendingReasonTests : IAsyncDisposable
     [Fact]
     public void Task_InAClusterWithoutNodes_SaysSo()
     {
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.Advance(1);
         Assert.Equal(PendingReason.NoNodes, PendingReason.Of(_world.MustRunIn(id, 1)));
         Assert.Equal(PendingReason.NoNodes, PendingReason.MainOf(_world.MustRunIn(id, 1)));
@@ -46,7 +46,7 @@ public sealed class PendingReasonTests : IAsyncDisposable
     public void Task_GivenUpWhileItWaits_LosesTheReason()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => s.Constrain("node.labels.disk==ssd")));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Constrain("node.labels.disk==ssd")));
         _world.Advance(1);
         string old = _world.MustRunIn(id, 1).Id;
 
@@ -60,7 +60,7 @@ public sealed class PendingReasonTests : IAsyncDisposable
     public void Task_ThatNeedsNetworks_SaysSo()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => s.Task.Networks.Add(new NetworkAttachmentConfig { Target = "n" })));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Task.Networks.Add(new NetworkAttachmentConfig { Target = "n" })));
         _world.Advance(1);
         Assert.Equal(PendingReason.Networks, PendingReason.Of(_world.MustRunIn(id, 1)));
     }

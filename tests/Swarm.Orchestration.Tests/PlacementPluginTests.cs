@@ -25,7 +25,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         SetLicences("A");
-        _world.CreateService(Specs.Replicated("web", 1));
+        _world.CreateService(TestSpecs.Replicated("web", 1));
 
         StoreChange placement = Assert.Single(
             _world.Changes, static c => c is { Old: ApiTask { NodeId: "" }, New: ApiTask { NodeId: "n1" } });
@@ -37,8 +37,8 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         SetLicences("A");
-        string first = _world.CreateService(Specs.Replicated("first", 1));
-        string second = _world.CreateService(Specs.Replicated("second", 1));
+        string first = _world.CreateService(TestSpecs.Replicated("first", 1));
+        string second = _world.CreateService(TestSpecs.Replicated("second", 1));
         _world.RunAgents();
         Assert.Equal("no suitable node (no free licence on 1 node)", Assert.Single(_world.Tasks(second)).Status.Err);
 
@@ -56,7 +56,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     public void Hint_ConfigChanges_PlacesTheWaitingTask()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Pending, t.ObservedState()));
 
         SetLicences("A");
@@ -71,7 +71,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         SetLicences("A");
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
 
         _world.UpdateService(id, static s => s.WithImage("forbidden"));
@@ -100,7 +100,7 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         Assert.Equal(0, _world.Writer.Counters.Errors);
 
         AddManager("n3");
-        _world.CreateService(Specs.Replicated("web", 1));
+        _world.CreateService(TestSpecs.Replicated("web", 1));
         Assert.Equal(1, _world.Writer.Counters.Errors);
     }
 

@@ -185,13 +185,13 @@ public sealed class RebalanceTests : IAsyncDisposable
     public void Plan_ServicesThatMustStay_AreListedWithTheReason()
     {
         _world.AddNodes(1);
-        string data = _world.CreateService(Specs.Replicated("data", 4, static s => s.Task.Container.Mounts.Add(
+        string data = _world.CreateService(TestSpecs.Replicated("data", 4, static s => s.Task.Container.Mounts.Add(
             new Mount { Type = MountType.Volume, Source = "data", Target = "/data" })));
-        string single = _world.CreateService(Specs.Replicated(
+        string single = _world.CreateService(TestSpecs.Replicated(
             "single", 4, static s => s.Annotations.Labels[RebalanceLabels.Service] = "never"));
-        string packed = _world.CreateService(Specs.Replicated(
+        string packed = _world.CreateService(TestSpecs.Replicated(
             "packed", 4, static s => s.Annotations.Labels[PlacementLabels.Strategy] = "binpack"));
-        string allowed = _world.CreateService(Specs.Replicated("allowed", 4, static s =>
+        string allowed = _world.CreateService(TestSpecs.Replicated("allowed", 4, static s =>
         {
             s.Annotations.Labels[RebalanceLabels.Service] = "always";
             s.Task.Container.Mounts.Add(new Mount { Type = MountType.Volume, Source = "data", Target = "/data" });
@@ -230,7 +230,7 @@ public sealed class RebalanceTests : IAsyncDisposable
     private static string StartOnTwoNodes(World world, ulong replicas)
     {
         world.AddNodes(2);
-        string id = world.CreateService(Specs.Replicated("web", replicas));
+        string id = world.CreateService(TestSpecs.Replicated("web", replicas));
         world.RunAgents();
         world.AddNode("n3");
         return id;

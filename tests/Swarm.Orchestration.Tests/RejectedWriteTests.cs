@@ -22,8 +22,8 @@ public sealed class RejectedWriteTests : IAsyncDisposable
     public void Restart_OfATaskTooLargeToBeReplaced_DoesNotHoldUpOtherServices()
     {
         _world.AddNodes(2);
-        string big = _world.CreateService(Specs.Replicated("big", 1, static s => s.Task.Container.Env.Add(new string('x', 5 * 1024))));
-        string web = _world.CreateService(Specs.Replicated("web", 2));
+        string big = _world.CreateService(TestSpecs.Replicated("big", 1, static s => s.Task.Container.Env.Add(new string('x', 5 * 1024))));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
 
         _world.Report(_world.MustRunIn(big, 1).Id, TaskState.Failed);
@@ -43,8 +43,8 @@ public sealed class RejectedWriteTests : IAsyncDisposable
     public void Update_OfTasksTooLargeToBeReplaced_DoesNotHoldUpOtherServices()
     {
         _world.AddNodes(2);
-        string big = _world.CreateService(Specs.Replicated("big", 1, static s => s.Task.Container.Env.Add(new string('x', 5 * 1024))));
-        string web = _world.CreateService(Specs.Replicated("web", 2));
+        string big = _world.CreateService(TestSpecs.Replicated("big", 1, static s => s.Task.Container.Env.Add(new string('x', 5 * 1024))));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
 
         _world.Do(tx =>
@@ -69,7 +69,7 @@ public sealed class RejectedWriteTests : IAsyncDisposable
             tx.Create(task);
         });
 
-        string web = _world.CreateService(Specs.Replicated("web", 2));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.Advance(5);
 
         Assert.Equal(TaskState.New, _world.Get("a-big").ObservedState());

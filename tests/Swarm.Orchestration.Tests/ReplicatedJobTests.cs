@@ -178,7 +178,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
     {
         Agents = static world => world.OnRun = static _ => TaskState.Complete,
         Before = static world => world.AddNodes(3),
-        Command = world => world.CreateService(Specs.ReplicatedJob("import", 4, concurrent)),
+        Command = world => world.CreateService(TestSpecs.ReplicatedJob("import", 4, concurrent)),
     }.RunAsync(static (world, where) =>
     {
         List<ApiTask> tasks = world.Tasks("svc-import");
@@ -193,7 +193,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         Before = static world =>
         {
             world.AddNodes(2);
-            world.CreateService(Specs.ReplicatedJob("import", 3, 2));
+            world.CreateService(TestSpecs.ReplicatedJob("import", 3, 2));
             world.Advance(5);
         },
         Command = static world => world.StartRun("svc-import"),
@@ -209,7 +209,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
     private string Start(ulong completions, ulong concurrent, Action<ServiceSpec>? change = null)
     {
         _world.AddNodes(3);
-        string id = _world.CreateService(Specs.ReplicatedJob("import", completions, concurrent, change));
+        string id = _world.CreateService(TestSpecs.ReplicatedJob("import", completions, concurrent, change));
         _world.RunAgents();
         return id;
     }

@@ -20,7 +20,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NewService_FillsSlotsFromOneAndAssignsThemInTheSameEntry()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 5));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 5));
 
         List<ApiTask> tasks = _world.Tasks(id);
         Assert.Equal([1UL, 2, 3, 4, 5], tasks.Select(static t => t.Slot));
@@ -39,7 +39,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_ScaleUp_KeepsRunningTasksAndTakesTheLowestFreeSlots()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 3));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 3));
         _world.RunAgents();
         string gone = _world.MustRunIn(id, 2).Id;
         HashSet<string> kept = [_world.MustRunIn(id, 1).Id, _world.MustRunIn(id, 3).Id];
@@ -56,7 +56,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_ScaleDown_TakesFromTheFullestNodeThenIdleThenHighSlots()
     {
         _world.AddNode("n1");
-        string id = _world.CreateService(Specs.Replicated("web", 3));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 3));
         _world.RunAgents();
         _world.AddNode("n2");
         _world.Scale(id, 4);
@@ -74,7 +74,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         _world.OnRun = static t => t.Slot == 1 ? TaskState.Preparing : TaskState.Running;
-        string id = _world.CreateService(Specs.Replicated("web", 3));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 3));
         _world.RunAgents();
         _world.Scale(id, 2);
         _world.RunAgents();
@@ -85,7 +85,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_ScaleToZeroAndRemoved_DeletesTasksOnceTheyStopped()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.Scale(id, 0);
@@ -100,7 +100,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_ServiceRemoved_TasksAreMarkedAndGoWhenStopped()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 4));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 4));
         _world.RunAgents();
         _world.RemoveService(id);
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Remove, t.DesiredState));
@@ -112,7 +112,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NodeDown_ReplacesInTheSameSlotAndTheNodeGetsNothingTwice()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 4));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 4));
         _world.RunAgents();
         Dictionary<ulong, string> lost = _world.Running(id)
             .Where(static t => t.NodeId == "n1").ToDictionary(static t => t.Slot, static t => t.Id);
@@ -139,7 +139,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NodeDrained_MovesWithoutDelayOnceTheOldTaskStopped()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.SetAvailability("n1", Availability.Drain);
@@ -154,7 +154,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NodeLeaves_MovesWithoutDelayOnceTheOldTaskStopped_AndNothingComesThereMeanwhile()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.Leave("n1");
@@ -170,7 +170,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_TheOnlyNodeLeaves_TasksWaitWithTheReason()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
         _world.Leave("n1");
         _world.RunAgents();
@@ -186,7 +186,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NodePausedOrUnknown_KeepsItsTasks()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 4));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 4));
         _world.RunAgents();
         HashSet<string> before = [.. _world.Running(id).Select(static t => t.Id)];
         _world.SetAvailability("n1", Availability.Pause);
@@ -199,7 +199,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NodeRemoved_ReplacesItsTasks()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         _world.RunAgents();
         _world.RemoveNode("n1");
         _world.Advance(6);
@@ -210,7 +210,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_NodesJoin_NothingMovesAndTheNextScaleUsesThem()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 6));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 6));
         _world.RunAgents();
         int writes = _world.Writes;
         _world.AddNode("n2");
@@ -225,7 +225,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_ManyReplicas_AreMadeAcrossTurnsWithinTheBudget()
     {
         _world.AddNodes(3);
-        string id = _world.CreateService(Specs.Replicated("web", 2500));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2500));
         Assert.Equal(2500, _world.MustRun(id).Count(static t => t.ObservedState() == TaskState.Assigned));
         Assert.Equal(2500UL, _world.MustRun(id)[^1].Slot);
         Assert.All(_world.MustRun(id).GroupBy(static t => t.NodeId), static g => Assert.InRange(g.Count(), 833, 834));
@@ -235,7 +235,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     public void Replicated_AtRest_WritesNothing()
     {
         _world.AddNodes(3);
-        _world.CreateService(Specs.Replicated("web", 6));
+        _world.CreateService(TestSpecs.Replicated("web", 6));
         _world.RunAgents();
         int writes = _world.Writes;
         Assert.Equal(1 + (3 * 2) + 3 + 1 + (6 * 3), writes); // The cluster, its networks, the nodes, the service and its tasks.
@@ -248,7 +248,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
     {
         await using var world = new World(writer: new StoreWriterOptions { MaxWritesPerController = 7 });
         world.AddNodes(3);
-        string id = world.CreateService(Specs.Replicated("web", 60));
+        string id = world.CreateService(TestSpecs.Replicated("web", 60));
         world.RunAgents();
         Assert.Equal(Enumerable.Range(1, 60).Select(static i => (ulong)i), world.Running(id).Select(static t => t.Slot));
 

@@ -91,7 +91,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
     public void Restart_WindowAndGrowingDelay_CountsOnlyTheTimeBetweenDelays()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s =>
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
         {
             s.Restart(Condition.Any, delay: 10, attempts: 3, window: 20);
             s.Annotations.Labels[RestartBackoff.MaxDelayLabel] = "300";
@@ -110,7 +110,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
     private string Start(int? maxDelay)
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 1, s =>
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
         {
             if (maxDelay is { } seconds)
             {

@@ -29,24 +29,24 @@ public sealed class RestartRateTests : IAsyncDisposable
     [Theory]
     [MemberData(nameof(Failures))]
     public void FailingTask_ReplicatedService_OneReplacementPerDelay(TaskState prepared, TaskState started) =>
-        AssertRate(Specs.Replicated("web", 1), prepared, started, delay: 5);
+        AssertRate(TestSpecs.Replicated("web", 1), prepared, started, delay: 5);
 
     [Theory]
     [MemberData(nameof(Failures))]
     public void FailingTask_GlobalService_OneReplacementPerDelay(TaskState prepared, TaskState started) =>
-        AssertRate(Specs.Global("web"), prepared, started, delay: 5);
+        AssertRate(TestSpecs.Global("web"), prepared, started, delay: 5);
 
     [Theory]
     [MemberData(nameof(Failures))]
     public void FailingTask_LongDelay_OneReplacementPerDelay(TaskState prepared, TaskState started) =>
-        AssertRate(Specs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 20)), prepared, started, delay: 20);
+        AssertRate(TestSpecs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 20)), prepared, started, delay: 20);
 
     [Theory]
     [MemberData(nameof(Failures))]
     public void FailingTask_AfterAnUpdate_OneReplacementPerDelay(TaskState prepared, TaskState started)
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated(
+        string id = _world.CreateService(TestSpecs.Replicated(
             "web", 1, static s => s.Update = new UpdateConfig { FailureAction = UpdateConfig.Types.FailureAction.Continue }));
         _world.Advance(10);
         Fail(prepared, started);
@@ -61,7 +61,7 @@ public sealed class RestartRateTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         Fail(prepared, started);
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 5, attempts: 3)));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Restart(Condition.Any, delay: 5, attempts: 3)));
 
         // After 8 seconds the cause of the failure is gone, for example because the image registry works again.
         _world.Advance(8);

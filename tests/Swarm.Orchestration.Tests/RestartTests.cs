@@ -47,7 +47,7 @@ public sealed class RestartTests : IAsyncDisposable
     public void Restart_NoPolicy_RestartsAfterFiveSeconds()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Complete);
         _world.Advance(4.9);
@@ -80,7 +80,7 @@ public sealed class RestartTests : IAsyncDisposable
     public void Restart_OldTaskDoesNotStop_StartsAfterOneMinute()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.SetAvailability(_world.MustRunIn(id, 1).NodeId, NodeSpec.Types.Availability.Drain);
@@ -94,7 +94,7 @@ public sealed class RestartTests : IAsyncDisposable
     public void Restart_OldTaskStopsWhileItsNodeGoesDown_IsNotWaitedFor()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.RunAgents();
         string node = _world.MustRunIn(id, 1).NodeId;
         _world.Stops = static _ => false;
@@ -215,7 +215,7 @@ public sealed class RestartTests : IAsyncDisposable
     private string Start(Condition condition, double delay = 5, ulong attempts = 0, double window = 0, ulong replicas = 1)
     {
         _world.AddNode("n1");
-        string id = _world.CreateService(Specs.Replicated("web", replicas, s => s.Restart(condition, delay, attempts, window)));
+        string id = _world.CreateService(TestSpecs.Replicated("web", replicas, s => s.Restart(condition, delay, attempts, window)));
         _world.RunAgents();
         return id;
     }

@@ -18,7 +18,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     [Fact]
     public void Allocator_NoNetworks_TaskIsPendingWithTheWordsOfSwarmKit()
     {
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         ApiTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal((TaskState.Pending, "pending task scheduling"), (task.ObservedState(), task.Status.Message));
         Assert.Equal("no suitable node", task.Status.Err);
@@ -31,7 +31,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         _world.Do(static tx => tx.Remove<Network>(NetworkUse.FindIngress(tx)!.Id));
-        string id = _world.CreateService(Specs.Replicated("web", 1, s =>
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
         {
             if (network)
             {
@@ -57,7 +57,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Allocator_NetworkIsCreatedLater_TaskContinues()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 2, static s => s.Join("later")));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2, static s => s.Join("later")));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.New, t.ObservedState()));
 
         string network = _world.CreateNetwork("later");
@@ -74,7 +74,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         PortConfig[] ports = [HostPort(8080), HostPort(0)];
-        string id = _world.CreateService(Specs.Replicated("web", 1, s => s.Endpoint = new EndpointSpec { Ports = { ports } }));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Endpoint = new EndpointSpec { Ports = { ports } }));
         ApiTask first = Assert.Single(_world.Tasks(id));
         Assert.Equal(ports, first.Endpoint.Ports);
         Assert.Equal(ports, first.Endpoint.Spec.Ports);
@@ -92,14 +92,14 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Allocator_NoPorts_TheTaskHasNone()
     {
         _world.AddNodes(1);
-        Assert.Empty(Assert.Single(_world.Tasks(_world.CreateService(Specs.Replicated("web", 1)))).Endpoint.Ports);
+        Assert.Empty(Assert.Single(_world.Tasks(_world.CreateService(TestSpecs.Replicated("web", 1)))).Endpoint.Ports);
     }
 
     [Fact]
     public void Allocator_HostPortsOfAGlobalService_AreThoseOfEachTask()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("web", static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(8080) } }));
+        string id = _world.CreateService(TestSpecs.Global("web", static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(8080) } }));
         Assert.Equal(2, _world.Tasks(id).Count(static t => t.ObservedState() == TaskState.Assigned));
         Assert.All(_world.Tasks(id), static t => Assert.Equal([HostPort(8080)], t.Endpoint.Ports));
     }
@@ -108,7 +108,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_HostPortsThatTheNodeChooses_ShareANode()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(0) } }));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec { Ports = { HostPort(0) } }));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Assigned, t.ObservedState()));
     }
 
@@ -116,7 +116,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_HostPorts_NeedNoNetworks()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec
+        string id = _world.CreateService(TestSpecs.Replicated("web", 3, static s => s.Endpoint = new EndpointSpec
         {
             Ports = { HostPort(8080) },
         }));
@@ -128,7 +128,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     [Fact]
     public void Scheduler_Placed_SaysSoAndClearsTheError()
     {
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.AddNode("n1");
         ApiTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal((TaskState.Assigned, "n1"), (task.ObservedState(), task.NodeId));
@@ -139,9 +139,9 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_Unplaceable_SaysWhyOnceAndIsPlacedWhenResourcesGetFree()
     {
         _world.AddNode("n1");
-        string small = _world.CreateService(Specs.Replicated("small", 1, static s => Reserve(s, 3)));
+        string small = _world.CreateService(TestSpecs.Replicated("small", 1, static s => Reserve(s, 3)));
         _world.RunAgents();
-        string big = _world.CreateService(Specs.Replicated("big", 1, static s => Reserve(s, 2)));
+        string big = _world.CreateService(TestSpecs.Replicated("big", 1, static s => Reserve(s, 2)));
         ApiTask waiting = Assert.Single(_world.Tasks(big));
         Assert.Equal(TaskState.Pending, waiting.ObservedState());
         Assert.Contains("1 node", waiting.Status.Err, StringComparison.Ordinal);
@@ -159,7 +159,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_NodesNotReady_TasksWaitForThem()
     {
         _world.AddNode("n1", static n => n.Status.State = NodeState.Unknown);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Pending, t.ObservedState()));
         _world.BringBack("n1");
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Assigned, t.ObservedState()));
@@ -170,14 +170,14 @@ public sealed class SchedulingTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         _world.SetAvailability("n1", Availability.Pause);
-        string id = _world.CreateService(Specs.Replicated("web", 2));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 2));
         Assert.All(_world.Tasks(id), static t => Assert.Equal("n2", t.NodeId));
     }
 
     [Fact]
     public void Scheduler_PendingTaskNoLongerWanted_IsShutDown()
     {
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         string old = Assert.Single(_world.Tasks(id)).Id;
         _world.UpdateService(id, static s => s.WithImage("web:2"));
         Assert.Equal((TaskState.Shutdown, TaskState.Shutdown), (_world.Get(old).DesiredState, _world.Get(old).ObservedState()));
@@ -188,9 +188,9 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Scheduler_PreassignedTaskWithoutRoom_WaitsForItsNode()
     {
         _world.AddNodes(2);
-        string hog = _world.CreateService(Specs.Replicated("hog", 1, static s => Reserve(s, 4)));
+        string hog = _world.CreateService(TestSpecs.Replicated("hog", 1, static s => Reserve(s, 4)));
         string node = Assert.Single(_world.Tasks(hog)).NodeId;
-        string id = _world.CreateService(Specs.Global("agent", static s => Reserve(s, 1)));
+        string id = _world.CreateService(TestSpecs.Global("agent", static s => Reserve(s, 1)));
         ApiTask waiting = Assert.Single(_world.Tasks(id), static t => t.ObservedState() == TaskState.Pending);
         Assert.Equal(node, waiting.NodeId);
         Assert.NotEqual("", waiting.Status.Err);

@@ -76,7 +76,7 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
 
     private string Create(string name)
     {
-        ServiceSpec spec = Specs.Replicated(name, 1);
+        ServiceSpec spec = TestSpecs.Replicated(name, 1);
         spec.ClearMode();
         return _world.CreateService(spec);
     }

@@ -32,7 +32,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         CreateWeb();
         _world.Advance(20);
         Assert.All(_world.MustRun(Web), static t => Assert.Equal((TaskState.Ready, TaskState.Ready), (t.DesiredState, t.ObservedState())));
-        _world.CreateService(Specs.Replicated("database", 2));
+        _world.CreateService(TestSpecs.Replicated("database", 2));
         _world.Advance(20);
         Assert.Empty(_world.Running(Web));
         Assert.Equal(3, _world.MustRun(Web).Count);
@@ -47,7 +47,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Create_DatabaseIsHealthy_StartsAtOnce()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Replicated("database", 1));
+        _world.CreateService(TestSpecs.Replicated("database", 1));
         _world.RunAgents();
         CreateWeb();
         _world.RunAgents();
@@ -96,7 +96,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Job_MustCompleteFirst_StartsTheServiceAfterItsLastTask()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.ReplicatedJob("database", completions: 2, concurrent: 1));
+        _world.CreateService(TestSpecs.ReplicatedJob("database", completions: 2, concurrent: 1));
         CreateWeb();
         _world.Advance(10);
         for (int done = 0; done < 2; done++)
@@ -117,7 +117,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Service_MustComplete_StartsTheOtherAfterIt(string order, RestartPolicy.Types.RestartCondition condition, bool startsBefore)
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Replicated("database", 2, s => s.Task.Restart = new RestartPolicy { Condition = condition }));
+        _world.CreateService(TestSpecs.Replicated("database", 2, s => s.Task.Restart = new RestartPolicy { Condition = condition }));
         CreateWeb(_world, order);
         _world.Advance(10);
         Assert.Equal(startsBefore ? 3 : 0, _world.Running(Web).Count);
@@ -132,7 +132,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void GlobalJob_LastNodeIsDrained_StartsTheService()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.GlobalJob("database"));
+        _world.CreateService(TestSpecs.GlobalJob("database"));
         CreateWeb();
         _world.Advance(10);
         Swarm.Api.Objects.Task[] tasks = [.. _world.Tasks(Database).Where(static t => t.IsActive())];
@@ -149,7 +149,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void GlobalService_MustComplete_MustEndOnEachNode()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Global("database", static s => s.Task.Restart = new RestartPolicy()));
+        _world.CreateService(TestSpecs.Global("database", static s => s.Task.Restart = new RestartPolicy()));
         CreateWeb(_world, "database:completed");
         _world.Advance(10);
         Complete();
@@ -165,7 +165,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Service_HasCompletedBeforeTheOtherExists_StartsIt()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Replicated("database", 1, static s => s.Task.Restart = new RestartPolicy()));
+        _world.CreateService(TestSpecs.Replicated("database", 1, static s => s.Task.Restart = new RestartPolicy()));
         _world.RunAgents();
         Complete();
         CreateWeb();
@@ -178,7 +178,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Update_NewMigration_StartsAfterItAndKeepsTheOldTasks()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Replicated("database", 1, static s => s.Task.Restart = new RestartPolicy()));
+        _world.CreateService(TestSpecs.Replicated("database", 1, static s => s.Task.Restart = new RestartPolicy()));
         _world.RunAgents();
         Complete();
         CreateWeb(_world, "database:completed");
@@ -199,7 +199,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     public void Update_OnlyNewPullOptions_DoesNotRepeatAMigration()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Replicated("database", 1, static s => s.Task.Restart = new RestartPolicy()));
+        _world.CreateService(TestSpecs.Replicated("database", 1, static s => s.Task.Restart = new RestartPolicy()));
         _world.RunAgents();
         Complete();
 
@@ -218,7 +218,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         _world.Do(tx => tx.Create(new Service
         {
             Id = Database,
-            Spec = Specs.ReplicatedJob("database", completions: 1, concurrent: 1),
+            Spec = TestSpecs.ReplicatedJob("database", completions: 1, concurrent: 1),
             SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
             JobStatus = JobRuns.CreateWaiting(nextRun),
         }));
@@ -238,14 +238,14 @@ public sealed class StartOrderTests : IAsyncDisposable
             CreateWeb(world);
             world.Advance(10);
         },
-        Command = static world => world.CreateService(Specs.Replicated("database", 1)),
+        Command = static world => world.CreateService(TestSpecs.Replicated("database", 1)),
     }.RunAsync(static (world, where) =>
     {
         Assert.True(world.Running(Web).Count == 3, $"{where}: {world.Running(Web).Count} of 3 tasks run");
         Assert.True(world.Tasks(Web).Count == 3, $"{where}: a task was replaced");
     });
 
-    private static void CreateWeb(World world, string order = "database") => world.CreateService(Specs.Replicated(
+    private static void CreateWeb(World world, string order = "database") => world.CreateService(TestSpecs.Replicated(
         "web", 3, s => s.Annotations.Labels[StartOrder.Label] = order));
 
     private void Complete()
@@ -259,7 +259,7 @@ public sealed class StartOrderTests : IAsyncDisposable
     private void StartBoth()
     {
         _isHealthy = true;
-        _world.CreateService(Specs.Replicated("database", 1));
+        _world.CreateService(TestSpecs.Replicated("database", 1));
         _world.RunAgents();
         CreateWeb();
         _world.RunAgents();

@@ -84,7 +84,7 @@ public sealed class TaskReaperTests : IAsyncDisposable
     {
         SetLimit(2);
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Global("agent"));
+        string id = _world.CreateService(TestSpecs.Global("agent"));
         _world.RunAgents();
         for (int i = 0; i < 4; i++)
         {
@@ -98,7 +98,7 @@ public sealed class TaskReaperTests : IAsyncDisposable
     [Fact]
     public void Reaper_TaskToBeRemovedThatNoAgentHas_IsDeletedAtOnce()
     {
-        string id = _world.CreateService(Specs.Replicated("web", 3));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 3));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Pending, t.ObservedState()));
         _world.RemoveService(id);
         Assert.Empty(_world.Tasks(id));
@@ -132,7 +132,7 @@ public sealed class TaskReaperTests : IAsyncDisposable
     private string Start(Action<ServiceSpec> change)
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 1, change));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, change));
         _world.RunAgents();
         return id;
     }

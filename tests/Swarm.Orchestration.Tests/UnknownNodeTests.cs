@@ -146,7 +146,7 @@ public sealed class UnknownNodeTests : IAsyncDisposable
     public void NodeWasDown_ReturnsAfterAReplacementStarted_TaskStopsAndNeverContinues()
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", 1));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.Advance(1);
         ApiTask old = _world.MustRunIn(id, 1);
         _world.TakeDown(old.NodeId);
@@ -185,10 +185,10 @@ public sealed class UnknownNodeTests : IAsyncDisposable
     {
         ServiceSpec spec = mode switch
         {
-            "replicated" => Specs.Replicated("db", 1, Change),
-            "global" => Specs.Global("db", Change),
-            "job" => Specs.ReplicatedJob("db", 1, 1, Change),
-            _ => Specs.GlobalJob("db", Change),
+            "replicated" => TestSpecs.Replicated("db", 1, Change),
+            "global" => TestSpecs.Global("db", Change),
+            "job" => TestSpecs.ReplicatedJob("db", 1, 1, Change),
+            _ => TestSpecs.GlobalJob("db", Change),
         };
         return spec;
     }

@@ -82,7 +82,7 @@ public sealed partial class UpdateTests
     public void Update_NewTaskFitsOnlyIntoThePlaceOfTheOldTask_IsUpdated()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => Reserve(s, 5)));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => Reserve(s, 5)));
         _world.RunAgents();
         _world.UpdateService(id, static s => s.WithTask(Reserve(s.WithImage("web:2").Clone(), 6).Task));
         _world.Advance(30);

@@ -119,7 +119,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
     [Fact]
     public void Update_Delay_PassesAfterEachSlot()
     {
-        string id = Start(3, static c => c.Delay = Specs.Seconds(10));
+        string id = Start(3, static c => c.Delay = TestSpecs.Seconds(10));
         Update(id, "web:2");
         _world.RunAgents();
         Assert.Equal(1, Updated(id, "web:2"));
@@ -259,7 +259,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
     [Fact]
     public void Update_NewTaskFailsAfterTheMonitorPeriod_GoesOn()
     {
-        string id = Start(2, static c => c.Delay = Specs.Seconds(20));
+        string id = Start(2, static c => c.Delay = TestSpecs.Seconds(20));
         Update(id, "web:2");
         _world.Advance(6);
         _world.Report(Assert.Single(_world.Running(id), static t => t.Spec.Container.Image == "web:2").Id, TaskState.Failed);
@@ -337,7 +337,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
     [Fact]
     public void Update_NewerGoalWhileUpdating_ReplacesTheOlderOne()
     {
-        string id = Start(4, static c => c.Delay = Specs.Seconds(5));
+        string id = Start(4, static c => c.Delay = TestSpecs.Seconds(5));
         Update(id, "web:2");
         _world.Advance(6);
         Assert.Equal(2, Updated(id, "web:2"));
@@ -364,7 +364,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
     public void Update_ServiceThatCameToItsEnd_StartsAgainWithTheNewSpec()
     {
         _world.AddNodes(1);
-        string id = _world.CreateService(Specs.Replicated("job", 1, static s => s.Restart(RestartPolicy.Types.RestartCondition.None)));
+        string id = _world.CreateService(TestSpecs.Replicated("job", 1, static s => s.Restart(RestartPolicy.Types.RestartCondition.None)));
         _world.RunAgents();
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Complete);
         Update(id, "web:2");
@@ -375,10 +375,10 @@ public sealed partial class UpdateTests : IAsyncDisposable
     private string Start(ulong replicas, Action<UpdateConfig>? change = null)
     {
         _world.AddNodes(2);
-        string id = _world.CreateService(Specs.Replicated("web", replicas, s =>
+        string id = _world.CreateService(TestSpecs.Replicated("web", replicas, s =>
         {
-            s.Update = new UpdateConfig { Parallelism = 1, Monitor = Specs.Seconds(5) };
-            s.Rollback = new UpdateConfig { Parallelism = 0, Monitor = Specs.Seconds(5) };
+            s.Update = new UpdateConfig { Parallelism = 1, Monitor = TestSpecs.Seconds(5) };
+            s.Rollback = new UpdateConfig { Parallelism = 0, Monitor = TestSpecs.Seconds(5) };
             change?.Invoke(s.Update);
         }));
         _world.RunAgents();

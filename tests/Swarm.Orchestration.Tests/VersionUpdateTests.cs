@@ -160,7 +160,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
             world.AddNodes(3);
         }
 
-        string id = world.CreateService(Specs.Replicated(name, 3, spec =>
+        string id = world.CreateService(TestSpecs.Replicated(name, 3, spec =>
         {
             spec.Task.Container.Secrets.Add(new SecretReference { SecretId = "password-1", SecretName = "password" });
             change?.Invoke(spec);

@@ -157,7 +157,7 @@ public sealed class VolumeTests : IAsyncDisposable
     private void AddNode(string id) => _world.AddNode(
         id, node => node.Description.CsiInfo.Add(new NodeCSIInfo { PluginName = "nfs", NodeId = "csi-" + id }));
 
-    private string CreateService() => _world.CreateService(Specs.Replicated("db", 1, static s => s.Task.Container.Mounts.Add(
+    private string CreateService() => _world.CreateService(TestSpecs.Replicated("db", 1, static s => s.Task.Container.Mounts.Add(
         new Mount { Type = Mount.Types.Type.Cluster, Source = "data", Target = "/data" })));
 
     private (string NodeId, State State)? Status() =>

@@ -59,6 +59,6 @@ public sealed class AllocationCostTests
     {
         Id = id,
         SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
-        Spec = Specs.Replicated(id, (ulong)tasks, static s => s.Join("net-large")),
+        Spec = TestSpecs.Replicated(id, (ulong)tasks, static s => s.Join("net-large")),
     })));
 }

@@ -108,13 +108,13 @@ public sealed class AllocationHistoryTests
                 break;
             case 2 or 3 when world.View.Count<Service>() < 5:
                 ServiceSpec spec = random.Next(4) == 0
-                    ? Specs.Global($"s{step}")
-                    : Specs.Replicated($"s{step}", (ulong)random.Next(8));
+                    ? TestSpecs.Global($"s{step}")
+                    : TestSpecs.Replicated($"s{step}", (ulong)random.Next(8));
                 Connect(spec, random, world);
                 world.CreateService(spec);
                 break;
             case 4 when service.Length > 0:
-                ServiceSpec other = Specs.Replicated("other", 1);
+                ServiceSpec other = TestSpecs.Replicated("other", 1);
                 Connect(other, random, world);
                 world.UpdateService(service, s => s.WithTask(s.Task.WithNetworks(other.Task.Networks)).WithEndpoint(other.Endpoint));
                 break;
@@ -182,7 +182,7 @@ public sealed class AllocationHistoryTests
         {
             Assert.All(
                 NetworkUsage.Get(world.View, network.Id), u => Assert.True(u.Used == 0, $"{where}: {u.Used} of {network.Id} have owners"));
-            string id = world.CreateService(Specs.Replicated("all-" + network.Id, Addresses, s => s.Join(network.Id)));
+            string id = world.CreateService(TestSpecs.Replicated("all-" + network.Id, Addresses, s => s.Join(network.Id)));
             world.Advance(20);
 
             int tasks = world.Running(id).Count;

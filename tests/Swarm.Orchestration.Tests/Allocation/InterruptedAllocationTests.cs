@@ -20,13 +20,13 @@ public sealed class InterruptedAllocationTests
         Assert.True(entries.TryRead(out FeedItem? start) && start.IsReset); // Otherwise, the first item includes all later entries.
         world.AddNodes(3);
         string back = world.CreateNetwork("back", static s => s.Ipv6Enabled = true);
-        string web = world.CreateService(Specs.Replicated("web", 4, s =>
+        string web = world.CreateService(TestSpecs.Replicated("web", 4, s =>
         {
             s.Join(back);
             s.Publish(80);
             s.Publish(443, 8443);
         }));
-        world.CreateService(Specs.Global("agent", s => s.Join(back)));
+        world.CreateService(TestSpecs.Global("agent", s => s.Join(back)));
         world.Advance(5);
         world.UpdateService(web, static s => s.WithTask(s.Task.WithNetworks([])));
         world.Advance(30);

@@ -82,7 +82,7 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
         Assert.Equal(["192.168.7.129", "192.168.8.254"], network.Ipam.Configs.Select(static c => c.Gateway));
         Assert.Equal("5000,4097", network.DriverState.Options[NetworkObjects.VxlanIdsOption]);
         _world.AddNodes(1);
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(id)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(id)));
         Assert.Equal("192.168.7.130/24", Assert.Single(_world.Service(web).Endpoint.VirtualIps).Addr);
         Assert.Equal(["192.168.7.131/24"], Assert.Single(_world.Tasks(web)).AddressesIn(id));
     }
@@ -162,7 +162,7 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string id = _world.CreateNetwork("bad", s => s.Ipam = Networks.Range(subnet));
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(id)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(id)));
 
         Assert.Null(_world.GetNetwork(id).Ipam);
         Assert.Contains(reason, Assert.Single(_world.Tasks(web)).Status.Message, StringComparison.Ordinal);

@@ -23,14 +23,14 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     [Fact]
     public void Service_WithoutNetworksAndPorts_IsNotWritten()
     {
-        string id = _world.CreateService(Specs.Replicated("web", 1, static s => s.Endpoint = new EndpointSpec()));
+        string id = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Endpoint = new EndpointSpec()));
         Assert.Null(_world.Service(id).Endpoint);
     }
 
     [Fact]
     public void PublishedPorts_WithoutNumbers_GetThemInOrderAndKeepThemOverUpdates()
     {
-        string web = _world.CreateService(Specs.Replicated("web", 1, static s =>
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
         {
             s.Publish(80);
             s.Publish(81);
@@ -51,7 +51,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         Assert.Equal([30_003u, 30_004, 30_000, 9090, 30_002], Ports(web));
 
         _world.StartNewTerm();
-        string other = _world.CreateService(Specs.Replicated("other", 1, static s => s.Publish(80)));
+        string other = _world.CreateService(TestSpecs.Replicated("other", 1, static s => s.Publish(80)));
         Assert.Equal([30_005u], Ports(other)); // 30001 is free, but was in use before.
     }
 
@@ -60,7 +60,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     {
         _world.Do(static tx => tx.Update(tx.Get<Cluster>(World.Cluster)!.WithVXLANUDPPort(30_000)));
 
-        string dns = _world.CreateService(Specs.Replicated("dns", 1, static s =>
+        string dns = _world.CreateService(TestSpecs.Replicated("dns", 1, static s =>
         {
             s.Publish(53);
             s.Endpoint.Ports[0].Protocol = PortConfig.Types.Protocol.Udp;
@@ -72,8 +72,8 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     [Fact]
     public void PublishedPort_OfAnotherService_IsTheReasonUntilItIsFree()
     {
-        string first = _world.CreateService(Specs.Replicated("first", 1, static s => s.Publish(80, 8080)));
-        string second = _world.CreateService(Specs.Replicated("second", 1, static s => s.Publish(80, 8080)));
+        string first = _world.CreateService(TestSpecs.Replicated("first", 1, static s => s.Publish(80, 8080)));
+        string second = _world.CreateService(TestSpecs.Replicated("second", 1, static s => s.Publish(80, 8080)));
         ApiTask waiting = Assert.Single(_world.Tasks(second));
         Assert.Equal(TaskState.New, waiting.ObservedState());
         Assert.Contains("port 8080/tcp is published by service svc-first", waiting.Status.Message, StringComparison.Ordinal);
@@ -87,7 +87,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     [Fact]
     public void PublishedPorts_AllInUse_WaitForOne()
     {
-        string many = _world.CreateService(Specs.Replicated("many", 0, static s =>
+        string many = _world.CreateService(TestSpecs.Replicated("many", 0, static s =>
         {
             for (uint i = 1; i <= 2768; i++)
             {
@@ -96,10 +96,10 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         }));
         Assert.Equal(Enumerable.Range(30_000, 2768), Ports(many).Select(static p => (int)p).Order());
         Assert.Equal(1, _world.Writer.Counters.Errors); // The warning at 80 %.
-        string late = _world.CreateService(Specs.Replicated("late", 1, static s => s.Publish(80)));
+        string late = _world.CreateService(TestSpecs.Replicated("late", 1, static s => s.Publish(80)));
         Assert.Contains(
             "all tcp ports from 30000 to 32767 are in use", Assert.Single(_world.Tasks(late)).Status.Message, StringComparison.Ordinal);
-        string udp = _world.CreateService(Specs.Replicated("udp", 1, static s => s.Endpoint = new EndpointSpec
+        string udp = _world.CreateService(TestSpecs.Replicated("udp", 1, static s => s.Endpoint = new EndpointSpec
         {
             Ports = { new PortConfig { TargetPort = 53, Protocol = PortConfig.Types.Protocol.Udp } },
         }));
@@ -115,7 +115,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     {
         string back = _world.CreateNetwork("back"), front = _world.CreateNetwork("front");
         string host = _world.View.GetByName<Network>("host")!.Id;
-        string web = _world.CreateService(Specs.Replicated("web", 1, s =>
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
         {
             s.Publish(80);
             s.Join(back, host);
@@ -136,7 +136,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     {
         string back = _world.CreateNetwork("back");
 #pragma warning disable CS0612 // Old clients still set this field.
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Networks.Add(new NetworkAttachmentConfig { Target = back })));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Networks.Add(new NetworkAttachmentConfig { Target = back })));
 #pragma warning restore CS0612
 
         Assert.Equal([$"{back} 10.0.1.2/24"], VirtualIps(web));
@@ -147,7 +147,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     public void VirtualAddresses_InANetworkWithIPv6_HaveIPv4First()
     {
         string both = _world.CreateNetwork("both", static s => s.Ipv6Enabled = true);
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(both)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(both)));
 
         Assert.Equal(["10.0.1.2/24", "::2/64"], _world.Service(web).Endpoint.VirtualIps.Select(static ip => Shorten(ip.Addr)));
         Assert.Equal(["10.0.1.3/24", "::3/64"], Assert.Single(_world.Tasks(web)).AddressesIn(both).Select(Shorten));
@@ -156,7 +156,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     [Fact]
     public void Update_OfAnAllocatedPort_ReplacesTasksOnlyIfTheSpecChanges()
     {
-        string web = _world.CreateService(Specs.Replicated("web", 1, static s => s.Publish(80)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Publish(80)));
         _world.Advance(1);
         string task = Assert.Single(_world.Running(web)).Id;
 
@@ -176,7 +176,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     [Fact]
     public void PortUse_OfAServiceWithPorts_FindsConflicts()
     {
-        string web = _world.CreateService(Specs.Replicated("web", 1, static s =>
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s =>
         {
             s.Publish(80);
             s.Publish(81, 9090, PublishMode.Host);

@@ -30,7 +30,7 @@ public sealed class TakeoverTests
 
         leader.Do(static tx =>
         {
-            ServiceSpec spec = Specs.Replicated("new", 1, static s =>
+            ServiceSpec spec = TestSpecs.Replicated("new", 1, static s =>
             {
                 s.Join("back-id");
                 s.Publish(80);
@@ -58,7 +58,7 @@ public sealed class TakeoverTests
             .WithStatus(new Api.Objects.TaskStatus { State = TaskState.Pending, Timestamp = running.Status.Timestamp });
         Service service = state.Get<Service>("web-id")!;
         service = service.WithSpec(service.Spec.WithReplicas(3));
-        Service copy = service.WithId("zz-copy").WithSpec(Specs.Replicated("copy", 0, static s => s.Join("back-id")))
+        Service copy = service.WithId("zz-copy").WithSpec(TestSpecs.Replicated("copy", 0, static s => s.Join("back-id")))
             .WithEndpoint(new Endpoint { VirtualIps = { service.Endpoint.VirtualIps[1] } });
         Node free = state.Get<Node>("node-1")!.WithId("node-3").WithAttachments([]); // The other nodes already use the host port.
         IStoreObject[] objects =

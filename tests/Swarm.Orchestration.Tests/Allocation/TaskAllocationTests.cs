@@ -20,7 +20,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string back = _world.CreateNetwork("back"), host = _world.View.GetByName<Network>("host")!.Id;
-        string web = _world.CreateService(Specs.Replicated("web", 1, s =>
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
         {
             s.Publish(80);
             s.Task.Networks.Add(new NetworkAttachmentConfig { Target = host });
@@ -51,7 +51,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(3);
         string back = _world.CreateNetwork("back");
-        string web = _world.CreateService(Specs.Replicated("web", 2, s => s.Join(back)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2, s => s.Join(back)));
         _world.Advance(1);
         string[] nodes = [.. _world.Running(web).Select(static t => t.NodeId)];
         Assert.Equal(nodes.Order(), _world.View.All<Node>().Where(n => n.AddressesIn(back).Count == 1).Select(static n => n.Id).Order());
@@ -77,7 +77,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         string ingress = NetworkUse.FindIngress(_world.View)!.Id;
         Assert.All(_world.View.All<Node>(), static n => Assert.Empty(n.Attachments));
 
-        string web = _world.CreateService(Specs.Replicated("web", 1, static s => s.Publish(80)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Publish(80)));
         Assert.Equal(["n1", "n2"], _world.View.All<Node>().Where(n => n.AddressesIn(ingress).Count == 1).Select(static n => n.Id).Order());
 
         _world.BringBack("off");
@@ -116,7 +116,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.AddNodes(1);
         _world.AddNode("plain", static n => n.Description = With("Runtime", "docker"));
 
-        _world.CreateService(Specs.Replicated("web", 1, static s => s.Publish(80)));
+        _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Publish(80)));
         Assert.Equal("n1", Assert.Single(_world.View.All<Node>(), static n => n.Attachments.Count > 0).Id);
 
         _world.ChangeNode("plain", static n => n.WithDescription(With("Network", "overlay")));
@@ -128,7 +128,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(3);
         _world.Do(static tx => tx.Remove<Network>(NetworkUse.FindIngress(tx)!.Id));
-        string web = _world.CreateService(Specs.Replicated("web", 1, static s => s.Publish(80)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Publish(80)));
         Assert.Equal(TaskState.New, Assert.Single(_world.Tasks(web)).ObservedState());
 
         string ingress = _world.CreateNetwork("mesh", static s => s.Ingress = true);
@@ -144,7 +144,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.AddNodes(2);
         string back = _world.CreateNetwork("back");
 
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(back)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(back)));
 
         string used = Assert.Single(_world.Tasks(web)).NodeId;
         Assert.All(_world.View.All<Node>(), n => Assert.Equal(n.Id == used ? 7777u : 0u, n.VXLANUDPPort));
@@ -156,7 +156,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         // 16 addresses: without the first, the last, the gateway, the service and the balancer, 11 are left.
         _world.AddNodes(1);
         string small = _world.CreateSmallNetwork("small", 28);
-        string web = _world.CreateService(Specs.Replicated("web", 13, s => s.Join(small)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 13, s => s.Join(small)));
         _world.Advance(1);
         Assert.Equal(11, _world.Running(web).Count);
         ApiTask[] waiting = [.. _world.MustRun(web).Where(static t => t.ObservedState() == TaskState.New)];
@@ -173,7 +173,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.Advance(300);
         Assert.Equal(writes, _world.Writes);
 
-        string other = _world.CreateService(Specs.Replicated("other", 1, s => s.Join(small)));
+        string other = _world.CreateService(TestSpecs.Replicated("other", 1, s => s.Join(small)));
         _world.Scale(web, 9);
         _world.Advance(1);
 
@@ -187,7 +187,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.AddNodes(5);
         string small = _world.CreateSmallNetwork("small", 28);
 
-        string web = _world.CreateService(Specs.Replicated("web", 20, s => s.Join(small)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 20, s => s.Join(small)));
         _world.Advance(1);
 
         // 13 addresses: 1 for the service, 5 for balancers.
@@ -200,8 +200,8 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string small = _world.CreateSmallNetwork("small", 28);
-        _world.CreateService(Specs.Global("keeper", s => s.Join(small))); // The node keeps its balancer.
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(small)));
+        _world.CreateService(TestSpecs.Global("keeper", s => s.Join(small))); // The node keeps its balancer.
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(small)));
         var given = new List<string>();
 
         // 13 addresses: 2 services, 1 keeper and 1 balancer need 4.
@@ -230,7 +230,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.SetLabel("n1", "color", "red");
         _world.SetLabel("n2", "color", "red");
         string small = _world.CreateSmallNetwork("small", 29);
-        string web = _world.CreateService(Specs.Replicated("web", 2, s =>
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2, s =>
         {
             s.Join(small);
             s.Constrain("node.labels.color==red");
@@ -255,7 +255,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         string back = _world.CreateNetwork("back");
-        string web = _world.CreateService(Specs.Replicated("web", 2, s => s.Join(back)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 2, s => s.Join(back)));
         _world.Advance(1);
         _world.TakeDown("n1");
         _world.Advance(30);
@@ -295,7 +295,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string back = _world.CreateNetwork("back", static s => s.Attachable = true);
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(back)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(back)));
         _world.Advance(1);
         ApiTask running = Assert.Single(_world.Running(web));
         string address = Assert.Single(running.AddressesIn(back));
@@ -333,7 +333,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string back = _world.CreateNetwork("back");
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(back)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(back)));
         _world.Advance(1);
 
         _world.Do(tx =>
@@ -349,7 +349,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string back = _world.CreateNetwork("back");
-        string import = _world.CreateService(Specs.ReplicatedJob("import", 1, 1, s => s.Join(back)));
+        string import = _world.CreateService(TestSpecs.ReplicatedJob("import", 1, 1, s => s.Join(back)));
         _world.Advance(1);
 
         // The tasks of a run keep their spec.
@@ -366,7 +366,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(1);
         string back = _world.CreateNetwork("back");
-        string web = _world.CreateService(Specs.Replicated("web", 1, s => s.Join(back)));
+        string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(back)));
         _world.Advance(1);
         Assert.Equal(web, Assert.IsType<Service>(NetworkUse.FindUser(_world.View, back)).Id);
         _world.Stops = static _ => false;

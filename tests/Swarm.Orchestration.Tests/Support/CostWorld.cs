@@ -89,7 +89,7 @@ internal sealed class CostWorld : IDisposable
         {
             Id = id,
             SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
-            Spec = Specs.Replicated(
+            Spec = TestSpecs.Replicated(
                 id, (ulong)replicas, static s => s.Update = new UpdateConfig { Parallelism = 100, Monitor = new Duration() }),
         })));
         Assert.Equal(replicas, State.TasksByService(id).Count(static t => t.ObservedState() == TaskState.Assigned));

@@ -9,6 +9,8 @@ using Swarm.Core;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
+using Process = System.Diagnostics.Process;
+
 public sealed class EngineTlsTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-").FullName;

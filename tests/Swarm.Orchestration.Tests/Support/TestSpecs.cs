@@ -6,7 +6,7 @@ using Swarm.Api.Objects;
 namespace Swarm.Orchestration.Tests.Support;
 
 /// <summary>Specs for tests. Each call creates a new spec, so a test can modify it before it stores it.</summary>
-internal static class Specs
+internal static class TestSpecs
 {
     public static ServiceSpec Replicated(string name, ulong replicas, Action<ServiceSpec>? change = null)
     {
