@@ -14,21 +14,18 @@ passed=0 failed=0 skipped=0
 # The minutes are those on two idle processors. The projects with the most minutes start first. A name with '+installed' runs tests again, with the
 # Docker Engine of this machine. All other tests use a current engine, which this script downloads.
 table='PROJECT           MINUTES  ./test.sh                                                 ./test.sh --all
-Docker            12       no                                                        yes
+Docker            18       no                                                        not:AspireApplicationTests,AspireCommandTests
+EndToEnd          10       only:WalkthroughTests,ReadmeStepsTests,ControlErrorTests  yes
 Kernel            5        no                                                        yes
-EndToEnd          5        only:WalkthroughTests,ReadmeStepsTests,ControlErrorTests  yes
-Managers          5        no                                                        yes
-DockerClients     5        no                                                        not:AspireApplicationTests,AspireCommandTests
-Install           4        no                                                        not:AnsibleTests,ArmReleaseTests
+Install           5        no                                                        not:AnsibleTests,ArmReleaseTests
 Docker+installed  3        no                                                        only:TaskOnEngineTests,NetworkedClusterTests,ImageLayersTests
 DashboardPage     3        no                                                        not:PictureTests
-Runtime.Process   3        yes                                                       yes
-Packages          2        no                                                        yes
+Runtime           3        yes                                                       yes
 Networking        2        not:Overlays.*                                            yes
+Testing           2        yes                                                       yes
 Hosting           1        yes                                                       yes
-Raft              1        yes                                                       yes
-Simulation        1        yes                                                       yes
-Testing           1        yes                                                       yes'
+Manager           1        yes                                                       yes
+Raft              1        yes                                                       yes'
 
 # Tests start thousands of short processes, which spend most of their time compiling code. The first two settings make this cheaper. With the third
 # one, .NET optimises a method after 8,192 calls instead of 30. With the last one, idle threads sleep at once, and leave the processors to others.
@@ -105,8 +102,8 @@ missing() {
     Swarm.Unix.Tests) ! need_kernel_headers ;;
     Swarm.EndToEnd.Tests) [ $all = yes ] && ! need_prometheus ;;
     Swarm.DashboardPage.Tests) ! need_browser ;;
-    Swarm.Docker.Tests) ! { need_engine && need_current_docker && need faketime faketime; } ;;
-    Swarm.DockerClients.Tests) ! { need_engine && need_current_docker && need_python_client && need_docker_modules && need_prometheus; } ;;
+    Swarm.Docker.Tests)
+      ! { need_engine && need_current_docker && need faketime faketime && need_python_client && need_docker_modules && need_prometheus; } ;;
     Swarm.Install.Tests)
       ! { need_engine && need_current_docker && need debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh &&
         { [ ${#parts[@]} -eq 0 ] || need ansible-core ansible-playbook; }; } ;;
@@ -181,7 +178,7 @@ wait_for_one() {
 mkdir -p artifacts/test-logs
 # Two projects run at the same time.
 prepare Swarm.Install.Tests eng/machines.sh --prepare
-prepare Swarm.Managers.Tests eng/previous-build.sh
+[ $all = no ] || prepare Swarm.EndToEnd.Tests eng/previous-build.sh
 for name in $names; do
   if missing "$name"; then
     echo "$name: this machine cannot run these tests; the reason is above"

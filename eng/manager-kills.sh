@@ -6,6 +6,6 @@ cd "$(dirname "$0")/.."
 . eng/need.sh
 need_dotnet
 need util-linux nsenter iproute2 ip
-dotnet build tests/Swarm.Managers.Tests -c Release -v:q -nologo -clp:ErrorsOnly
+dotnet build tests/Swarm.EndToEnd.Tests -c Release -v:q -nologo -clp:ErrorsOnly
 export SWARM_MANAGER_KILLS="${1:-500}" SWARM_MANAGERS="${2:-3}"
-exec artifacts/bin/Swarm.Managers.Tests/release/Swarm.Managers.Tests -noColor -class '*ManagerFaultTests'
+exec artifacts/bin/Swarm.EndToEnd.Tests/release/Swarm.EndToEnd.Tests -noColor -class '*ManagerFaultTests'

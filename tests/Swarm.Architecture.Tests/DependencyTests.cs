@@ -16,33 +16,22 @@ public sealed class DependencyTests
         ["Swarm.Core"] = ["Swarm.Api"],
         ["Swarm.Store"] = ["Swarm.Core"],
         ["Swarm.Scheduler"] = ["Swarm.Core"],
-        ["Swarm.Orchestration"] = ["Swarm.Store", "Swarm.Scheduler"],
-        ["Swarm.Security"] = ["Swarm.Core"],
-        ["Swarm.Specs"] = ["Swarm.Core"],
-        ["Swarm.Rpc"] = ["Swarm.Security"],
-        ["Swarm.Rpc.Server"] = ["Swarm.Rpc"],
-        ["Swarm.Networking"] = [],
-        ["Swarm.Networking.Gossip"] = [],
-        ["Swarm.Networking.Agent"] = ["Swarm.Agent", "Swarm.Networking", "Swarm.Networking.Gossip"],
         ["Swarm.Raft"] = [],
-        ["Swarm.Raft.Grpc"] = ["Swarm.Raft", "Swarm.Rpc"],
         ["Swarm.Raft.Hosting"] = ["Swarm.Raft"],
+        ["Swarm.Networking"] = [],
+        ["Swarm.Rpc"] = ["Swarm.Core"],
         ["Swarm.Runtime"] = ["Swarm.Core"],
-        ["Swarm.Runtime.Docker"] = ["Swarm.Runtime", "Swarm.Specs"],
-        ["Swarm.Runtime.Process"] = ["Swarm.Runtime"],
-        ["Swarm.Runtime.Testing"] = ["Swarm.Runtime"],
-        ["Swarm.Agent"] = ["Swarm.Runtime", "Swarm.Rpc"],
-        ["Swarm.Manager"] = ["Swarm.Orchestration", "Swarm.Raft.Grpc", "Swarm.Rpc", "Swarm.Specs"],
-        ["Swarm.Client"] = ["Swarm.Rpc", "Swarm.Scheduler", "Swarm.Specs"],
+        ["Swarm.Runtime.Docker"] = ["Swarm.Runtime"],
+        ["Swarm.Agent"] = ["Swarm.Runtime", "Swarm.Rpc", "Swarm.Networking"],
+        ["Swarm.Manager"] = ["Swarm.Store", "Swarm.Scheduler", "Swarm.Raft", "Swarm.Rpc"],
+        ["Swarm.Client"] = ["Swarm.Rpc", "Swarm.Scheduler"],
         ["Swarm.ServiceDiscovery"] = ["Swarm.Client"],
         ["Swarm.Yarp"] = ["Swarm.ServiceDiscovery"],
-        ["Swarm.Hosting"] = ["Swarm.Agent", "Swarm.Manager", "Swarm.Client", "Swarm.Rpc.Server"],
-        ["Swarm.EngineApi"] = ["Swarm.Hosting", "Swarm.Client", "Swarm.Specs", "Swarm.Runtime.Docker"],
+        ["Swarm.Hosting"] = ["Swarm.Agent", "Swarm.Manager", "Swarm.Client"],
+        ["Swarm.EngineApi"] = ["Swarm.Hosting", "Swarm.Runtime.Docker"],
         ["Swarm.Dashboard"] = ["Swarm.Client"],
-        ["Swarm.Compose"] = ["Swarm.Client", "Swarm.Specs"],
-        ["Swarm.Aspire"] = ["Swarm.Client", "Swarm.Compose", "Swarm.Specs"],
-        ["Swarm.Simulation"] = ["Swarm.Core", "Swarm.Rpc", "Swarm.Raft"],
-        ["Swarm.Testing"] = ["Swarm.Hosting", "Swarm.Simulation"],
+        ["Swarm.Aspire"] = ["Swarm.Client"],
+        ["Swarm.Testing"] = ["Swarm.Hosting"],
     };
 
     // Every package can use it.
@@ -71,7 +60,7 @@ public sealed class DependencyTests
             .Where(r => r.Attribute("OutputItemType")?.Value != "Analyzer")
             .Select(r => Path.GetFileNameWithoutExtension(r.Attribute("Include")!.Value));
 
-        Assert.Empty(references.Except([Unix, .. Dependencies[package]]));
+        Assert.Empty(references.Except([Unix, .. Reachable(package)]));
     }
 
     [Theory]
@@ -93,8 +82,7 @@ public sealed class DependencyTests
             || References(package).Exists(static r => r.Contains("AspNetCore", StringComparison.Ordinal));
 
         Assert.Equal(
-            package is "Swarm.Rpc.Server" or "Swarm.Hosting" or "Swarm.Networking.Agent" or "Swarm.Yarp" or "Swarm.EngineApi"
-                or "Swarm.Dashboard",
+            package is "Swarm.Hosting" or "Swarm.Agent" or "Swarm.Yarp" or "Swarm.EngineApi" or "Swarm.Dashboard",
             usesAspNet);
     }
 

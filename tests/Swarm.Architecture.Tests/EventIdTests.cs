@@ -5,27 +5,25 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that each log event has its own id, in the block of 100 ids of its package, and that docs/embedding.md lists the
+/// <summary>Checks that each log event has its own id, in a block of 100 ids of its package, and that docs/embedding.md lists the
 /// id.</summary>
 public sealed partial class EventIdTests
 {
-    // Package → the first id of its block.
-    private static readonly SortedDictionary<string, int> Blocks = new(StringComparer.Ordinal)
+    // Package → the first ids of its blocks.
+    private static readonly SortedDictionary<string, int[]> Blocks = new(StringComparer.Ordinal)
     {
-        ["Swarm.Hosting"] = 0,
-        ["Swarm.Agent"] = 100,
-        ["Swarm.Manager"] = 200,
-        ["Swarm.Store"] = 300,
-        ["Swarm.Rpc"] = 400,
-        ["Swarm.Runtime.Process"] = 500,
-        ["Swarm.Runtime.Docker"] = 600,
-        ["Swarm.Raft.Grpc"] = 700,
-        ["Swarm.Raft.Hosting"] = 800,
-        ["Swarm.Networking.Agent"] = 900,
-        ["Swarm.ServiceDiscovery"] = 1000,
-        ["Swarm.Yarp"] = 1100,
-        ["Swarm.EngineApi"] = 1200,
-        ["Swarm.Dashboard"] = 1300,
+        ["Swarm.Hosting"] = [0],
+        ["Swarm.Agent"] = [100, 900],
+        ["Swarm.Manager"] = [200, 700],
+        ["Swarm.Store"] = [300],
+        ["Swarm.Rpc"] = [400],
+        ["Swarm.Runtime"] = [500],
+        ["Swarm.Runtime.Docker"] = [600],
+        ["Swarm.Raft.Hosting"] = [800],
+        ["Swarm.ServiceDiscovery"] = [1000],
+        ["Swarm.Yarp"] = [1100],
+        ["Swarm.EngineApi"] = [1200],
+        ["Swarm.Dashboard"] = [1300],
     };
 
     public static TheoryData<string> Packages => [.. Directory.EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src"), "Swarm.*")
@@ -36,14 +34,14 @@ public sealed partial class EventIdTests
     public void Events_HaveIdsOfThePackagesHundred_EachItsOwn(string package)
     {
         LoggerMessageAttribute[] events = [.. Events(package).Select(e => e.Said)];
-        if (!Blocks.TryGetValue(package, out int first))
+        if (!Blocks.TryGetValue(package, out int[]? blocks))
         {
             Assert.Empty(events);
             return;
         }
 
         Assert.NotEmpty(events);
-        Assert.All(events, e => Assert.InRange(e.EventId, first + (first == 0 ? 1 : 0), first + 99));
+        Assert.All(events, e => Assert.True(e.EventId > 0 && blocks.Contains(e.EventId / 100 * 100), $"{e.EventId} is in another block"));
         Assert.Equal(events.Length, events.Select(e => e.EventId).Distinct().Count());
     }
 

@@ -10,10 +10,12 @@ namespace Swarm.Architecture.Tests;
 /// </summary>
 public sealed partial class IoAdapterTests
 {
-    private static readonly string[] AdapterProjects =
+    // The sections of .editorconfig that disable the rule. The first one is generated code.
+    private static readonly string[] AdapterFolders =
     [
-        "Swarm.Dashboard", "Swarm.EngineApi", "Swarm.Hosting", "Swarm.Networking.Agent", "Swarm.Raft.Grpc", "Swarm.Raft.Hosting",
-        "Swarm.Rpc.Server", "Swarm.Rpc", "Swarm.Runtime.Docker", "Swarm.Runtime.Process", "Swarm.ServiceDiscovery", "Swarm.Yarp",
+        "[artifacts/obj/**.cs]",
+        "[src/Swarm.{Dashboard,EngineApi,Hosting,Raft.Hosting,Rpc,Runtime.Docker,ServiceDiscovery,Yarp}/**.cs]",
+        "[src/Swarm.{Agent/Networks,Manager/Raft,Runtime/Processes}/**.cs]",
     ];
 
     private static readonly string[] AdapterFiles =
@@ -23,8 +25,8 @@ public sealed partial class IoAdapterTests
         "src/Swarm.Networking/Namespaces/NetworkNamespace.cs",
         "src/Swarm.Raft/Driver/RaftWorkQueue.cs",
         "src/Swarm.Raft/Storage/Encryption/SystemRandomBytes.cs",
-        "src/Swarm.Runtime/Processes/Native/Spawner.cs",
         "src/Swarm.Rpc/Security/OperatingSystemCertificateIssuer.cs",
+        "src/Swarm.Runtime/Processes/Native/Spawner.cs",
     ];
 
     // src/BannedSymbols.txt must contain at least these members.
@@ -43,9 +45,13 @@ public sealed partial class IoAdapterTests
     ];
 
     [Fact]
-    public void Projects_ThatAreIoAdapters_AreTheseOnly() => Assert.Equal(
-        AdapterProjects,
-        Projects().Where(p => p.Xml.Descendants("SwarmShell").Any(e => e.Value == "true")).Select(p => p.Name));
+    public void Folders_WithIoAdapters_AreTheseOnly() => Assert.Equal(
+        AdapterFolders,
+        from file in TextFiles.All
+        where file.EndsWith(".editorconfig", StringComparison.Ordinal)
+        from section in File.ReadAllText(Path.Combine(RepositoryRoot.Path, file)).Split("\n[")
+        where Disabled().IsMatch(section)
+        select "[" + section.Split('\n')[0]);
 
     [Fact]
     public void Projects_DoNotSwitchTheAnalyzersOff() => Assert.Equal(
@@ -67,18 +73,6 @@ public sealed partial class IoAdapterTests
     }
 
     [Fact]
-    public void Editorconfig_DisablesTheRuleOnlyForGeneratedCode()
-    {
-        const string Generated = "[artifacts/obj/**.cs]\ndotnet_diagnostic.RS0030.severity = none\n";
-        IEnumerable<string> configs = TextFiles.All.Where(f => f.EndsWith(".editorconfig", StringComparison.Ordinal));
-
-        Assert.All(configs, f => Assert.DoesNotContain(
-            "RS0030",
-            File.ReadAllText(Path.Combine(RepositoryRoot.Path, f)).Replace(Generated, "", StringComparison.Ordinal),
-            StringComparison.Ordinal));
-    }
-
-    [Fact]
     public void BannedList_HoldsWhatTheArchitectureNames_OnceAndWithAnAnswer()
     {
         string[] lines = File.ReadAllLines(Path.Combine(RepositoryRoot.Path, "src", "BannedSymbols.txt"));
@@ -91,6 +85,9 @@ public sealed partial class IoAdapterTests
 
     private static IEnumerable<(string Name, XDocument Xml)> Projects() =>
         RepositoryRoot.Files("src", "*.csproj").Select(f => (Path.GetFileNameWithoutExtension(f), XDocument.Load(f)));
+
+    [GeneratedRegex(@"RS0030\.severity = (?!warning)")]
+    private static partial Regex Disabled();
 
     [GeneratedRegex(@"^\s*#pragma warning disable RS0030 // .{20,}\.$")]
     private static partial Regex Reason();

@@ -11,8 +11,8 @@ public sealed class LongestFirst : ITestCollectionOrderer
 {
     private static readonly string[] Longest =
     [
-        nameof(EngineFailureRolloutTests), nameof(EngineFailureCrowdTests), BehaviourCluster.Name, nameof(MeshTourTests),
-        nameof(ReadmeTourTests),
+        nameof(DockerClients.Tests.Replay.CaptureReplayTests), nameof(EngineFailureRolloutTests), nameof(EngineFailureCrowdTests),
+        BehaviourCluster.Name, nameof(MeshTourTests), nameof(ReadmeTourTests),
         nameof(Conformance.ConformanceTests), nameof(ReadmeStepsTests), nameof(HostClockTests),
         nameof(Networks.NetworkedClusterTests),
     ];
