@@ -23,6 +23,14 @@ public sealed partial class PackageTests(PackedPackages packages)
     }
 
     [Fact]
+    public void Dependencies_OnOurPackages_AreExactVersions()
+    {
+        string spec = PackedPackages.Read(packages.PathOf("Swarm.Hosting"), "Swarm.Hosting.nuspec");
+
+        Assert.Equal([$"[{PackedPackages.Version}]"], OwnDependency().Matches(spec).Select(m => m.Groups[1].Value).Distinct());
+    }
+
+    [Fact]
     public void Readme_LinksToTheCommitOfThePackage()
     {
         string commit = Commit().Match(PackedPackages.Read(packages.PathOf("Swarm.Client"), "Swarm.Client.nuspec")).Groups[1].Value;
@@ -63,6 +71,9 @@ public sealed partial class PackageTests(PackedPackages packages)
 
     [GeneratedRegex(@"^```[\s\S]*?^```", RegexOptions.Multiline)]
     private static partial Regex CodeBlock();
+
+    [GeneratedRegex(@"<dependency id=""Swarm\.[\w.]+"" version=""([^""]*)""")]
+    private static partial Regex OwnDependency();
 
     [GeneratedRegex(@"<repository [^>]*commit=""([0-9a-f]{40})""")]
     private static partial Regex Commit();
