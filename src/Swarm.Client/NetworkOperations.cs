@@ -1,51 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using static Swarm.Client.ApiCalls;
+using Filters = Swarm.Api.ListNetworksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
 /// <summary>Reads and changes networks. Thread-safe.</summary>
-public sealed class NetworkOperations
+public sealed class NetworkOperations : ObjectOperations<Network, Filters>
 {
-    private readonly ApiCalls _calls;
-
-    internal NetworkOperations(ApiCalls calls) => _calls = calls;
-
-    /// <summary>Gets a network.</summary>
-    /// <param name="id">The id of the network.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The network.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The network does not exist, or the call failed.</exception>
-    public async Task<Network> GetAsync(string id, CancellationToken cancellationToken = default) =>
-        (await ApiCalls.CallAsync(_calls.Control.GetNetworkAsync(
-            new GetNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken))).Network;
-
-    /// <summary>Finds a network by its id, its full name or at least the first 4 characters of its id, in this order.</summary>
-    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The network.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">No network matches, or more than one.</exception>
-    public Task<Network> ResolveAsync(string reference, CancellationToken cancellationToken = default) => ApiCalls.ResolveAsync(
-        "network",
-        reference,
-        id => GetAsync(id, cancellationToken),
-        name => ListAsync(new() { Names = { name } }, cancellationToken),
-        prefix => ListAsync(new() { IdPrefixes = { prefix } }, cancellationToken));
-
-    /// <summary>Lists networks.</summary>
-    /// <param name="filters">The filters. Default: all networks.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The networks, in any order.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
-    public Task<IReadOnlyList<Network>> ListAsync(
-        ListNetworksRequest.Types.Filters? filters = null, CancellationToken cancellationToken = default) => ApiCalls.ListAsync<Network>(
-            async prefix =>
-            {
-                ListNetworksRequest.Types.Filters asked = filters ?? new();
-                var request = new ListNetworksRequest { Filters = prefix is null ? asked : asked.WithIdPrefixes([prefix]) };
-                return (await ApiCalls.CallAsync(_calls.Control.ListNetworksAsync(request, cancellationToken: cancellationToken))).Networks;
-            },
-            filters is not { IdPrefixes.Count: > 0 });
+    internal NetworkOperations(ApiCalls calls)
+        : base(calls, ObjectKind.Network)
+    {
+    }
 
     /// <summary>Creates a network.</summary>
     /// <param name="spec">The spec of the network, for example from <see cref="Specs.Network.Overlay"/>.</param>
@@ -53,7 +21,7 @@ public sealed class NetworkOperations
     /// <returns>The network as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
     public async Task<Network> CreateAsync(NetworkSpec spec, CancellationToken cancellationToken = default) =>
-        (await ApiCalls.CallAsync(_calls.Control.CreateNetworkAsync(
+        (await CallAsync(Control.CreateNetworkAsync(
             new CreateNetworkRequest { Spec = spec }, cancellationToken: cancellationToken))).Network;
 
     /// <summary>Removes a network.</summary>
@@ -61,8 +29,8 @@ public sealed class NetworkOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the network is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => ApiCalls.CallAsync(
-        _calls.Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken));
+    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => CallAsync(
+        Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
     /// Watches networks. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
@@ -74,16 +42,15 @@ public sealed class NetworkOperations
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The network does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Network>> WatchAsync(
-        string? network = null,
-        string? namePrefix = null,
-        ObjectWatchOptions? options = null,
-        CancellationToken cancellationToken = default) => ObjectWatch.WatchByNameAsync(
-            _calls,
-            ObjectKind.Network,
-            network,
-            namePrefix,
-            ResolveAsync,
-            (ids, cancel) => ListAsync(new() { IdPrefixes = { ids } }, cancel),
-            options,
-            cancellationToken);
+        string? network = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        WatchByNameAsync(network, namePrefix, options, cancellationToken);
+
+    private protected override async Task<Network> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.GetNetworkAsync(new() { NetworkId = id }, cancellationToken: cancellationToken))).Network;
+
+    private protected override async Task<IReadOnlyList<Network>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListNetworksAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Networks;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
 }

@@ -103,18 +103,5 @@ public sealed class RebalanceOperations
         }
     }
 
-    private static async Task<T> CallAsync<T>(AsyncUnaryCall<T> call)
-    {
-        try
-        {
-            return await ApiCalls.CallAsync(call);
-        }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.Unimplemented,
-                "the leader cannot move running tasks, because it is a SwarmKit manager or an older version of this program",
-                e);
-        }
-    }
+    private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader cannot move running tasks");
 }

@@ -1,25 +1,27 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using static Swarm.Client.ApiCalls;
 using ApiTask = Swarm.Api.Objects.Task;
+using Filters = Swarm.Api.ListServicesRequest.Types.Filters;
 
 namespace Swarm.Client;
 
 /// <summary>
 /// Reads, changes and watches services. The specs can contain the names of secrets, configs and networks instead of their ids. Thread-safe.
 /// </summary>
-public sealed class ServiceOperations
+public sealed class ServiceOperations : ObjectOperations<Service, Filters>
 {
-    private readonly ApiCalls _calls;
     private readonly TaskOperations _tasks;
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
 
     internal ServiceOperations(ApiCalls calls, TaskOperations tasks, TimeProvider time)
+        : base(calls, ObjectKind.Service)
     {
-        _calls = calls;
         _tasks = tasks;
         _waiter = new ServiceWaiter(this, tasks, time);
         _references = new ReferenceResolver(calls);
@@ -34,20 +36,8 @@ public sealed class ServiceOperations
     public async Task<Service> GetAsync(string id, bool insertDefaults = false, CancellationToken cancellationToken = default)
     {
         var request = new GetServiceRequest { ServiceId = id, InsertDefaults = insertDefaults };
-        return (await ApiCalls.CallAsync(_calls.Control.GetServiceAsync(request, cancellationToken: cancellationToken))).Service;
+        return (await CallAsync(Control.GetServiceAsync(request, cancellationToken: cancellationToken))).Service;
     }
-
-    /// <summary>Finds a service by its id, its full name or at least the first 4 characters of its id, in this order.</summary>
-    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The service.</returns>
-    /// <exception cref="SwarmException">No service matches, or more than one.</exception>
-    public Task<Service> ResolveAsync(string reference, CancellationToken cancellationToken = default) => ApiCalls.ResolveAsync(
-        "service",
-        reference,
-        id => GetAsync(id, cancellationToken: cancellationToken),
-        name => ListAsync(new() { Names = { name } }, cancellationToken),
-        prefix => ListAsync(new() { IdPrefixes = { prefix } }, cancellationToken));
 
     /// <summary>Gets a handle for an existing service. Use it to wait for the service, and to change or remove it.</summary>
     /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
@@ -56,21 +46,6 @@ public sealed class ServiceOperations
     /// <exception cref="SwarmException">No service matches, or more than one.</exception>
     public async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
         new(this, await ResolveAsync(reference, cancellationToken));
-
-    /// <summary>Lists services.</summary>
-    /// <param name="filters">The filters. Default: all services.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The services, in any order.</returns>
-    /// <exception cref="SwarmException">The call failed.</exception>
-    public Task<IReadOnlyList<Service>> ListAsync(
-        ListServicesRequest.Types.Filters? filters = null, CancellationToken cancellationToken = default) => ApiCalls.ListAsync<Service>(
-            async prefix =>
-            {
-                ListServicesRequest.Types.Filters asked = filters ?? new();
-                var request = new ListServicesRequest { Filters = prefix is null ? asked : asked.WithIdPrefixes([prefix]) };
-                return (await ApiCalls.CallAsync(_calls.Control.ListServicesAsync(request, cancellationToken: cancellationToken))).Services;
-            },
-            filters is not { IdPrefixes.Count: > 0 });
 
     /// <summary>Creates a service.</summary>
     /// <param name="spec">The spec of the service, for example from <see cref="Specs.Service.Replicated"/>.</param>
@@ -82,7 +57,7 @@ public sealed class ServiceOperations
         ArgumentNullException.ThrowIfNull(spec);
         var request = new CreateServiceRequest { Spec = await _references.ResolveAsync(spec, cancellationToken) };
         return new ServiceHandle(
-            this, (await ApiCalls.CallAsync(_calls.Control.CreateServiceAsync(request, cancellationToken: cancellationToken))).Service);
+            this, (await CallAsync(Control.CreateServiceAsync(request, cancellationToken: cancellationToken))).Service);
     }
 
     /// <summary>
@@ -122,7 +97,7 @@ public sealed class ServiceOperations
         string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(change);
-        return ApiCalls.ReadModifyWriteAsync(async () =>
+        return ReadModifyWriteAsync(async () =>
         {
             Service service = await ResolveAsync(id, cancellationToken);
             ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
@@ -137,7 +112,7 @@ public sealed class ServiceOperations
     /// <returns>A handle for the service with its previous spec.</returns>
     /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
     public Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
-        ApiCalls.ReadModifyWriteAsync(async () =>
+        ReadModifyWriteAsync(async () =>
         {
             Service service = await ResolveAsync(id, cancellationToken);
             if (service.PreviousSpec is null)
@@ -171,7 +146,7 @@ public sealed class ServiceOperations
     /// failed.
     /// </exception>
     public Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
-        ApiCalls.ReadModifyWriteAsync(async () =>
+        ReadModifyWriteAsync(async () =>
         {
             Service service = await ResolveAsync(id, cancellationToken);
             var request = new RollBackToRevisionRequest
@@ -180,8 +155,8 @@ public sealed class ServiceOperations
             };
             try
             {
-                RollBackToRevisionResponse response = await ApiCalls.CallAsync(
-                    _calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken));
+                RollBackToRevisionResponse response = await CallAsync(
+                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken));
                 return new ServiceHandle(this, response.Service);
             }
             catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
@@ -208,7 +183,7 @@ public sealed class ServiceOperations
         IEnumerable<string> ids, CancellationToken cancellationToken = default)
     {
         var request = new ListServiceStatusesRequest { Services = { ids } };
-        return (await ApiCalls.CallAsync(_calls.Control.ListServiceStatusesAsync(request, cancellationToken: cancellationToken))).Statuses;
+        return (await CallAsync(Control.ListServiceStatusesAsync(request, cancellationToken: cancellationToken))).Statuses;
     }
 
     /// <summary>Removes a service. The cluster then stops its tasks. This method does not wait for them.</summary>
@@ -219,7 +194,7 @@ public sealed class ServiceOperations
     public async Task RemoveAsync(string id, CancellationToken cancellationToken = default)
     {
         var request = new RemoveServiceRequest { ServiceId = await FindIdAsync(id, cancellationToken) };
-        await ApiCalls.CallAsync(_calls.Control.RemoveServiceAsync(request, cancellationToken: cancellationToken));
+        await CallAsync(Control.RemoveServiceAsync(request, cancellationToken: cancellationToken));
     }
 
     /// <summary>Removes a service and waits until all its tasks have ended.</summary>
@@ -263,11 +238,11 @@ public sealed class ServiceOperations
     {
         Service service = await ResolveAsync(id, cancellationToken);
         IReadOnlyList<ApiTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<Node> nodes = await new NodeOperations(_calls).ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service>? services = StartOrder.GetServices(service.Spec.Annotations).Count > 0
             ? await ListAsync(cancellationToken: cancellationToken)
             : null;
-        return ServiceStory.Of(service, tasks, nodes, _calls.Time.GetUtcNow(), services);
+        return ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
     }
 
     /// <summary>Finds the published ports of a service that do not work on some nodes, for example because another program uses them.</summary>
@@ -279,7 +254,7 @@ public sealed class ServiceOperations
     {
         Service service = await ResolveAsync(id, cancellationToken);
         return service.Endpoint is { Ports.Count: > 0 }
-            ? PortReports.Find(service, await new NodeOperations(_calls).ListAsync(cancellationToken: cancellationToken))
+            ? PortReports.Find(service, await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken))
             : [];
     }
 
@@ -310,18 +285,8 @@ public sealed class ServiceOperations
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="SwarmException">The service does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Service>> WatchAsync(
-        string? service = null,
-        string? namePrefix = null,
-        ObjectWatchOptions? options = null,
-        CancellationToken cancellationToken = default) => ObjectWatch.WatchByNameAsync(
-            _calls,
-            ObjectKind.Service,
-            service,
-            namePrefix,
-            ResolveAsync,
-            (ids, cancel) => ListAsync(new() { IdPrefixes = { ids } }, cancel),
-            options,
-            cancellationToken);
+        string? service = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        WatchByNameAsync(service, namePrefix, options, cancellationToken);
 
     private async Task<ServiceHistory> ReadHistoryAsync(Service service, CancellationToken cancellationToken)
     {
@@ -329,8 +294,8 @@ public sealed class ServiceOperations
         {
             Filters = new() { Kind = ServiceRevisions.Kind, NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id) } },
         };
-        ListResourcesResponse stored = await ApiCalls.CallAsync(
-            _calls.Control.ListResourcesAsync(request, cancellationToken: cancellationToken));
+        ListResourcesResponse stored = await CallAsync(
+            Control.ListResourcesAsync(request, cancellationToken: cancellationToken));
         return ServiceHistory.Of(service, stored.Resources);
     }
 
@@ -358,5 +323,14 @@ public sealed class ServiceOperations
         SwarmId.IsValid(reference) ? reference : (await ResolveAsync(reference, cancellationToken)).Id;
 
     private async Task<ServiceHandle> SendUpdateAsync(UpdateServiceRequest request, CancellationToken cancellationToken) =>
-        new(this, (await ApiCalls.CallAsync(_calls.Control.UpdateServiceAsync(request, cancellationToken: cancellationToken))).Service);
+        new(this, (await CallAsync(Control.UpdateServiceAsync(request, cancellationToken: cancellationToken))).Service);
+
+    private protected override Task<Service> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        GetAsync(id, insertDefaults: false, cancellationToken);
+
+    private protected override async Task<IReadOnlyList<Service>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListServicesAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Services;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
 }

@@ -1,64 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
+using Google.Protobuf.Collections;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using static Swarm.Client.ApiCalls;
 using ApiTask = Swarm.Api.Objects.Task;
+using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
 /// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
-public sealed class TaskOperations
+public sealed class TaskOperations : ObjectOperations<ApiTask, Filters>
 {
-    private readonly ApiCalls _calls;
-
-    internal TaskOperations(ApiCalls calls) => _calls = calls;
-
-    /// <summary>Gets a task.</summary>
-    /// <param name="id">The id of the task.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The task.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The task does not exist, or the call failed.</exception>
-    public async Task<ApiTask> GetAsync(string id, CancellationToken cancellationToken = default) =>
-        (await ApiCalls.CallAsync(_calls.Control.GetTaskAsync(
-            new GetTaskRequest { TaskId = id }, cancellationToken: cancellationToken))).Task;
-
-    /// <summary>Finds a task by its id, its full name or at least the first 4 characters of its id, in this order.</summary>
-    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The task.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one.</exception>
-    public Task<ApiTask> ResolveAsync(string reference, CancellationToken cancellationToken = default) => ApiCalls.ResolveAsync(
-        "task",
-        reference,
-        id => GetAsync(id, cancellationToken),
-        name => ListAsync(new() { Names = { name } }, cancellationToken),
-        prefix => ListAsync(new() { IdPrefixes = { prefix } }, cancellationToken));
-
-    /// <summary>Lists tasks.</summary>
-    /// <param name="filters">The filters. Default: all tasks.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The tasks, in any order.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
-    public Task<IReadOnlyList<ApiTask>> ListAsync(
-        ListTasksRequest.Types.Filters? filters = null, CancellationToken cancellationToken = default) => ApiCalls.ListAsync<ApiTask>(
-            async prefix =>
-            {
-                ListTasksRequest.Types.Filters asked = filters ?? new();
-                var request = new ListTasksRequest { Filters = prefix is null ? asked : asked.WithIdPrefixes([prefix]) };
-                return (await ApiCalls.CallAsync(_calls.Control.ListTasksAsync(request, cancellationToken: cancellationToken))).Tasks;
-            },
-            filters is not { IdPrefixes.Count: > 0 });
+    internal TaskOperations(ApiCalls calls)
+        : base(calls, ObjectKind.Task)
+    {
+    }
 
     /// <summary>Removes a task.</summary>
     /// <param name="id">The id of the task.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the task is removed.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The task does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => ApiCalls.CallAsync(
-        _calls.Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
+    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => CallAsync(
+        Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
 
     /// <summary>
     /// Explains the slot of a task in words: its current task, the reason why this task does not run, and how earlier tasks ended.
@@ -72,16 +40,16 @@ public sealed class TaskOperations
     public async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
         ApiTask task = await ResolveAsync(reference, cancellationToken);
-        var operations = new ServiceOperations(_calls, this, _calls.Time);
+        var operations = new ServiceOperations(Calls, this, Calls.Time);
         IReadOnlyList<Service> services = task.ServiceId.Length == 0
             ? []
             : await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
         IReadOnlyList<ApiTask> tasks = await ListAsync(cancellationToken: cancellationToken);
-        IReadOnlyList<Node> nodes = await new NodeOperations(_calls).ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service>? others = StartOrder.GetServices(task.Annotations).Count > 0
             ? await operations.ListAsync(cancellationToken: cancellationToken)
             : null;
-        return ServiceStory.OfTask(task, services is [Service service, ..] ? service : null, tasks, nodes, _calls.Time.GetUtcNow(), others);
+        return ServiceStory.OfTask(task, services is [Service service, ..] ? service : null, tasks, nodes, Calls.Time.GetUtcNow(), others);
     }
 
     /// <summary>
@@ -110,7 +78,7 @@ public sealed class TaskOperations
             User = options.User,
             TerminalSize = options.Terminal,
         };
-        return TaskExec.StartAsync(_calls.Exec, start, cancellationToken);
+        return TaskExec.StartAsync(Calls.Exec, start, cancellationToken);
     }
 
     /// <summary>
@@ -127,9 +95,9 @@ public sealed class TaskOperations
     public async IAsyncEnumerable<UsageReport> ReadUsageAsync(
         ReadUsageRequest? selection = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        using AsyncServerStreamingCall<UsageReport> call = _calls.Usage.Read(
+        using AsyncServerStreamingCall<UsageReport> call = Calls.Usage.Read(
             selection ?? new ReadUsageRequest(), cancellationToken: cancellationToken);
-        while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken))
+        while (await MoveNextAsync(call.ResponseStream, cancellationToken))
         {
             yield return call.ResponseStream.Current;
         }
@@ -148,26 +116,35 @@ public sealed class TaskOperations
     /// </exception>
     public IAsyncEnumerable<ObjectChange<ApiTask>> WatchAsync(
         string? service = null, string? node = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
-        ObjectWatch.WatchAsync(_calls, cancel => FindAsync(service, node, cancel), options, cancellationToken);
+        ObjectWatch.WatchAsync(Calls, cancel => FindAsync(service, node, cancel), options, cancellationToken);
 
     private async Task<WatchScope<ApiTask>> FindAsync(string? service, string? node, CancellationToken cancellationToken)
     {
-        var filters = new ListTasksRequest.Types.Filters();
+        var filters = new Filters();
         var events = new List<SelectBy>();
         if (service is not null)
         {
-            string id = (await new ServiceOperations(_calls, this, _calls.Time).ResolveAsync(service, cancellationToken)).Id;
+            string id = (await new ServiceOperations(Calls, this, Calls.Time).ResolveAsync(service, cancellationToken)).Id;
             filters.ServiceIds.Add(id);
             events.Add(new SelectBy { ServiceId = id });
         }
 
         if (node is not null)
         {
-            string id = (await new NodeOperations(_calls).ResolveAsync(node, cancellationToken)).Id;
+            string id = (await new NodeOperations(Calls).ResolveAsync(node, cancellationToken)).Id;
             filters.NodeIds.Add(id);
             events.Add(new SelectBy { NodeId = id });
         }
 
         return new WatchScope<ApiTask>(ObjectKind.Task, events, cancel => ListAsync(filters, cancel));
     }
+
+    private protected override async Task<ApiTask> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.GetTaskAsync(new() { TaskId = id }, cancellationToken: cancellationToken))).Task;
+
+    private protected override async Task<IReadOnlyList<ApiTask>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListTasksAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Tasks;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
 }

@@ -1,51 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using static Swarm.Client.ApiCalls;
+using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
 
 namespace Swarm.Client;
 
 /// <summary>Reads and changes cluster volumes. Thread-safe.</summary>
-public sealed class VolumeOperations
+public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
 {
-    private readonly ApiCalls _calls;
-
-    internal VolumeOperations(ApiCalls calls) => _calls = calls;
-
-    /// <summary>Gets a volume.</summary>
-    /// <param name="id">The id of the volume.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The volume.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or the call failed.</exception>
-    public async Task<Volume> GetAsync(string id, CancellationToken cancellationToken = default) =>
-        (await ApiCalls.CallAsync(_calls.Control.GetVolumeAsync(
-            new GetVolumeRequest { VolumeId = id }, cancellationToken: cancellationToken))).Volume;
-
-    /// <summary>Finds a volume by its id, its full name or at least the first 4 characters of its id, in this order.</summary>
-    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The volume.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">No volume matches, or more than one.</exception>
-    public Task<Volume> ResolveAsync(string reference, CancellationToken cancellationToken = default) => ApiCalls.ResolveAsync(
-        "volume",
-        reference,
-        id => GetAsync(id, cancellationToken),
-        name => ListAsync(new() { Names = { name } }, cancellationToken),
-        prefix => ListAsync(new() { IdPrefixes = { prefix } }, cancellationToken));
-
-    /// <summary>Lists volumes.</summary>
-    /// <param name="filters">The filters. Default: all volumes.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>The volumes, in any order.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The call failed.</exception>
-    public Task<IReadOnlyList<Volume>> ListAsync(
-        ListVolumesRequest.Types.Filters? filters = null, CancellationToken cancellationToken = default) => ApiCalls.ListAsync<Volume>(
-            async prefix =>
-            {
-                ListVolumesRequest.Types.Filters asked = filters ?? new();
-                var request = new ListVolumesRequest { Filters = prefix is null ? asked : asked.WithIdPrefixes([prefix]) };
-                return (await ApiCalls.CallAsync(_calls.Control.ListVolumesAsync(request, cancellationToken: cancellationToken))).Volumes;
-            },
-            filters is not { IdPrefixes.Count: > 0 });
+    internal VolumeOperations(ApiCalls calls)
+        : base(calls, ObjectKind.Volume)
+    {
+    }
 
     /// <summary>Creates a volume.</summary>
     /// <param name="spec">The spec of the volume, for example from <see cref="Specs.Volume.Create"/>.</param>
@@ -53,7 +21,7 @@ public sealed class VolumeOperations
     /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
     public async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
-        (await ApiCalls.CallAsync(_calls.Control.CreateVolumeAsync(
+        (await CallAsync(Control.CreateVolumeAsync(
             new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
 
     /// <summary>
@@ -65,18 +33,12 @@ public sealed class VolumeOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The volume as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
-    public Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(change);
-        return ApiCalls.ReadModifyWriteAsync(async () =>
+    public Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default) =>
+        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
         {
-            Volume stored = await GetAsync(id, cancellationToken);
-            VolumeSpec spec = stored.Spec.Clone();
-            change(spec);
             var request = new UpdateVolumeRequest { VolumeId = id, VolumeVersion = stored.Meta.Version, Spec = spec };
-            return (await ApiCalls.CallAsync(_calls.Control.UpdateVolumeAsync(request, cancellationToken: cancellationToken))).Volume;
-        });
-    }
+            return (await CallAsync(Control.UpdateVolumeAsync(request, cancellationToken: cancellationToken))).Volume;
+        }, cancellationToken);
 
     /// <summary>Removes a volume. The storage plugin then deletes it with its data.</summary>
     /// <param name="id">The id of the volume.</param>
@@ -87,8 +49,8 @@ public sealed class VolumeOperations
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the removal is stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist or is in use, or the call failed.</exception>
-    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) => ApiCalls.CallAsync(
-        _calls.Control.RemoveVolumeAsync(
+    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) => CallAsync(
+        Control.RemoveVolumeAsync(
             new RemoveVolumeRequest { VolumeId = id, Force = force }, cancellationToken: cancellationToken));
 
     /// <summary>
@@ -101,16 +63,15 @@ public sealed class VolumeOperations
     /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or no manager was reachable for too long.</exception>
     public IAsyncEnumerable<ObjectChange<Volume>> WatchAsync(
-        string? volume = null,
-        string? namePrefix = null,
-        ObjectWatchOptions? options = null,
-        CancellationToken cancellationToken = default) => ObjectWatch.WatchByNameAsync(
-            _calls,
-            ObjectKind.Volume,
-            volume,
-            namePrefix,
-            ResolveAsync,
-            (ids, cancel) => ListAsync(new() { IdPrefixes = { ids } }, cancel),
-            options,
-            cancellationToken);
+        string? volume = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        WatchByNameAsync(volume, namePrefix, options, cancellationToken);
+
+    private protected override async Task<Volume> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.GetVolumeAsync(new() { VolumeId = id }, cancellationToken: cancellationToken))).Volume;
+
+    private protected override async Task<IReadOnlyList<Volume>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListVolumesAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Volumes;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
 }

@@ -65,18 +65,5 @@ public sealed class ClientOperations
             _calls.Clients.RevokeAsync(new RevokeClientRequest { Client = client }, cancellationToken: cancellationToken))).Client;
     }
 
-    private static async Task<T> CallAsync<T>(AsyncUnaryCall<T> call)
-    {
-        try
-        {
-            return await ApiCalls.CallAsync(call);
-        }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.Unimplemented,
-                "the leader does not support clients, because it is a SwarmKit manager or an older version of this program",
-                e);
-        }
-    }
+    private static Task<T> CallAsync<T>(AsyncUnaryCall<T> call) => ApiCalls.CallAsync(call, "the leader does not support clients");
 }

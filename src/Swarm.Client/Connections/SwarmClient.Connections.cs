@@ -86,4 +86,11 @@ public sealed partial class SwarmClient
                 $"{subject} expired at {credentials.NotAfter:u}. {ClientFile.HowToGetOne}");
         }
     }
+
+    // The permissions of the file protect the socket, so the manager needs no certificate.
+    private static IRpcConnection ConnectSocket(string path)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        return new GrpcConnector(RpcTrust.Unverified).Connect(RpcAddress.FromSocketPath(path), SwarmRoleNames.Manager);
+    }
 }

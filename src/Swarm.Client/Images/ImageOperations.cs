@@ -15,8 +15,6 @@ namespace Swarm.Client;
 public sealed class ImageOperations
 {
     private const int ChunkBytes = 256 * 1024;
-    private const string NoImages =
-        "this manager cannot send images to nodes, because it is a SwarmKit manager or an older version of this program";
 
     private readonly ApiCalls _calls;
 
@@ -170,17 +168,8 @@ public sealed class ImageOperations
         }
     }
 
-    private static async Task<bool> MoveNextAsync(IAsyncStreamReader<NodeImagesResult> results, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await ApiCalls.MoveNextAsync(results, cancellationToken);
-        }
-        catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
-        {
-            throw new SwarmException(SwarmErrorCode.Unimplemented, NoImages, e);
-        }
-    }
+    private static Task<bool> MoveNextAsync(IAsyncStreamReader<NodeImagesResult> results, CancellationToken cancellationToken) =>
+        ApiCalls.MoveNextAsync(results, cancellationToken, "this manager cannot send images to nodes");
 
     /// <summary>Adds the bytes of several transfers.</summary>
     private sealed class TotalBytes(IProgress<long>? sentBytes) : IProgress<long>

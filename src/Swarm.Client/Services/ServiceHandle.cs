@@ -12,7 +12,7 @@ public sealed class ServiceHandle
 
     /// <summary>Creates a handle for a stored service.</summary>
     /// <param name="services">The operations of the client.</param>
-    /// <param name="service">The service, for example from <see cref="ServiceOperations.ResolveAsync"/>.</param>
+    /// <param name="service">The service, for example from <see cref="ObjectOperations{T, TFilters}.ResolveAsync"/>.</param>
     public ServiceHandle(ServiceOperations services, Service service)
     {
         ArgumentNullException.ThrowIfNull(services);

@@ -44,8 +44,8 @@ public readonly record struct DataVersion(string Name, int Number)
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(versions);
-        T[] sorted = [.. versions.OrderBy(static v => Of(GetAnnotations(v)).Number)];
-        if (sorted.Length < 2 || Of(GetAnnotations(sorted[0])).Number > 1)
+        T[] sorted = [.. versions.OrderBy(static v => Of(v.GetAnnotations()).Number)];
+        if (sorted.Length < 2 || Of(sorted[0].GetAnnotations()).Number > 1)
         {
             return sorted;
         }
@@ -63,7 +63,7 @@ public readonly record struct DataVersion(string Name, int Number)
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(versions);
-        DataVersion highest = versions.Select(static v => Of(GetAnnotations(v))).MaxBy(static v => v.Number);
+        DataVersion highest = versions.Select(static v => Of(v.GetAnnotations())).MaxBy(static v => v.Number);
         return highest with { Number = highest.Number + 1 };
     }
 
@@ -128,9 +128,6 @@ public readonly record struct DataVersion(string Name, int Number)
         bool isEarlierInLog = Equals(otherMeta.CreatedAt, otherMeta.UpdatedAt) && firstMeta.Version?.Index < otherMeta.Version?.Index;
         return !isEarlierInLog && firstMeta.CreatedAt.ToTime() > otherMeta.CreatedAt.ToTime();
     }
-
-    private static Annotations? GetAnnotations(IStoreObject data) =>
-        data is Config config ? config.Spec?.Annotations : (data as Secret)?.Spec?.Annotations;
 
     private static DataVersion? ReadLabels(Annotations annotations) =>
         annotations.Labels.TryGetValue(NameLabel, out string? name) && name.Length > 0

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.Collections;
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
@@ -27,28 +27,12 @@ internal sealed class DataDeployer(SwarmClient client)
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>False if nothing has changed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
-    public async Task<bool> UpdateAsync(Secret latest, SecretSpec desired, CancellationToken cancellationToken)
-    {
-        DataVersion version = DataVersion.Of(latest.Spec.Annotations);
-        try
+    public Task<bool> UpdateAsync(Secret latest, SecretSpec desired, CancellationToken cancellationToken) =>
+        UpdateAsync(client.Secrets, latest, desired, spec =>
         {
-            Secret updated = await client.Secrets.UpdateAsync(
-                latest.Id,
-                spec =>
-                {
-                    (spec.Data, spec.Driver, spec.Templating) = (desired.Data, desired.Driver, desired.Templating);
-                    SetLabels(spec.Annotations, desired.Annotations, version);
-                },
-                cancellationToken);
-            return !updated.Spec.Annotations.Equals(latest.Spec.Annotations);
-        }
-        catch (SwarmException e) when (IsFixed(e))
-        {
-            await client.Secrets.CreateVersionAsync(latest.Id, desired, cancellationToken);
-            await client.Secrets.RemoveOldVersionsAsync(version.Name, KeptVersions, cancellationToken);
-            return true;
-        }
-    }
+            (spec.Data, spec.Driver, spec.Templating) = (desired.Data, desired.Driver, desired.Templating);
+            SetLabels(spec.Annotations, desired.Annotations, latest);
+        }, cancellationToken);
 
     /// <summary>Changes a config.</summary>
     /// <param name="latest">The latest version.</param>
@@ -56,36 +40,36 @@ internal sealed class DataDeployer(SwarmClient client)
     /// <param name="cancellationToken">Cancels the calls.</param>
     /// <returns>False if nothing has changed.</returns>
     /// <exception cref="SwarmException">A call failed.</exception>
-    public async Task<bool> UpdateAsync(Config latest, ConfigSpec desired, CancellationToken cancellationToken)
+    public Task<bool> UpdateAsync(Config latest, ConfigSpec desired, CancellationToken cancellationToken) =>
+        UpdateAsync(client.Configs, latest, desired, spec =>
+        {
+            (spec.Data, spec.Templating) = (desired.Data, desired.Templating);
+            SetLabels(spec.Annotations, desired.Annotations, latest);
+        }, cancellationToken);
+
+    private static async Task<bool> UpdateAsync<T, TSpec, TFilters>(
+        DataOperations<T, TSpec, TFilters> data, T latest, TSpec desired, Action<TSpec> change, CancellationToken cancellationToken)
+        where T : class, IStoreObject
+        where TSpec : IDeepCloneable<TSpec>
+        where TFilters : class, IDeepCloneable<TFilters>, new()
     {
-        DataVersion version = DataVersion.Of(latest.Spec.Annotations);
         try
         {
-            Config updated = await client.Configs.UpdateAsync(
-                latest.Id,
-                spec =>
-                {
-                    (spec.Data, spec.Templating) = (desired.Data, desired.Templating);
-                    SetLabels(spec.Annotations, desired.Annotations, version);
-                },
-                cancellationToken);
-            return !updated.Spec.Annotations.Equals(latest.Spec.Annotations);
+            T updated = await data.UpdateAsync(latest.Id, change, cancellationToken);
+            return !Equals(updated.GetAnnotations(), latest.GetAnnotations());
         }
-        catch (SwarmException e) when (IsFixed(e))
+        catch (SwarmException e) when (e.Reason == FixedReason || e.Message.Contains(FixedMessage, StringComparison.Ordinal))
         {
-            await client.Configs.CreateVersionAsync(latest.Id, desired, cancellationToken);
-            await client.Configs.RemoveOldVersionsAsync(version.Name, KeptVersions, cancellationToken);
+            await data.CreateVersionAsync(latest.Id, desired, cancellationToken);
+            await data.RemoveOldVersionsAsync(DataVersion.Of(latest.GetAnnotations()).Name, KeptVersions, cancellationToken);
             return true;
         }
     }
 
-    private static bool IsFixed(SwarmException e) => e.Reason == FixedReason || e.Message.Contains(FixedMessage, StringComparison.Ordinal);
-
-    private static void SetLabels(Annotations stored, Annotations desired, DataVersion version)
+    private static void SetLabels(Annotations stored, Annotations desired, IStoreObject latest)
     {
-        MapField<string, string> labels = stored.Labels;
-        labels.Clear();
-        labels.Add(desired.Labels);
-        version.ApplyTo(stored);
+        stored.Labels.Clear();
+        stored.Labels.Add(desired.Labels);
+        DataVersion.Of(latest.GetAnnotations()).ApplyTo(stored);
     }
 }

@@ -31,10 +31,10 @@ public sealed class DeployedStack
         _configs = [.. configs];
         Name = name;
         AllServices = [.. services];
-        Services = Select(AllServices, static s => s.Spec?.Annotations);
-        Networks = Select(_networks, static n => n.Spec?.Annotations);
-        Secrets = Select(_secrets, static s => s.Spec?.Annotations);
-        Configs = Select(_configs, static c => c.Spec?.Annotations);
+        Services = Select(AllServices);
+        Networks = Select(_networks);
+        Secrets = Select(_secrets);
+        Configs = Select(_configs);
     }
 
     /// <summary>Gets the name of the stack.</summary>
@@ -75,32 +75,32 @@ public sealed class DeployedStack
     /// <summary>Finds the latest version of a secret of the cluster.</summary>
     /// <param name="name">The name of its first version.</param>
     /// <returns>The secret. Null if it does not exist.</returns>
-    internal Secret? FindSecret(string name) => FindLatest(_secrets, name, static s => s.Spec?.Annotations);
+    internal Secret? FindSecret(string name) => FindLatest(_secrets, name);
 
     /// <summary>Finds the latest version of a config of the cluster.</summary>
     /// <param name="name">The name of its first version.</param>
     /// <returns>The config. Null if it does not exist.</returns>
-    internal Config? FindConfig(string name) => FindLatest(_configs, name, static c => c.Spec?.Annotations);
+    internal Config? FindConfig(string name) => FindLatest(_configs, name);
 
-    private static T? FindLatest<T>(T[] versions, string name, Func<T, Annotations?> getAnnotations)
+    private static T? FindLatest<T>(T[] versions, string name)
         where T : class, IStoreObject
     {
         // The name of a later version means exactly this version.
         T? named = Array.Find(versions, v => IsSame(v.Name, name));
-        if (named is not null && DataVersion.Of(getAnnotations(named)).Number > 1)
+        if (named is not null && DataVersion.Of(named.GetAnnotations()).Number > 1)
         {
             return named;
         }
 
-        return DataVersion.Sort(versions.Where(v => IsSame(DataVersion.Of(getAnnotations(v)).Name, name))) is [.., var latest] ? latest : null;
+        return DataVersion.Sort(versions.Where(v => IsSame(DataVersion.Of(v.GetAnnotations()).Name, name))) is [.., var latest] ? latest : null;
     }
 
     private static bool IsSame(string first, string second) => string.Equals(first, second, StringComparison.OrdinalIgnoreCase);
 
-    private T[] Select<T>(IEnumerable<T> objects, Func<T, Annotations?> getAnnotations)
+    private T[] Select<T>(IEnumerable<T> objects)
         where T : class, IStoreObject =>
     [
-        .. objects.Where(o => getAnnotations(o)?.Labels.TryGetValue(StackLabels.Namespace, out string? stack) == true && stack == Name)
+        .. objects.Where(o => o.GetAnnotations()?.Labels.TryGetValue(StackLabels.Namespace, out string? stack) == true && stack == Name)
             .OrderBy(static o => o.Name, StringComparer.Ordinal),
     ];
 }

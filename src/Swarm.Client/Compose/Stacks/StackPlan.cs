@@ -65,14 +65,9 @@ public static class StackPlan
             .. stack.Configs.Select(static c => Key(ObjectKind.Config, c.Annotations)),
             .. stack.External.Select(static e => (e.Kind, e.Name.ToLowerInvariant())),
         ];
-        (IStoreObject Item, Annotations? Annotations)[] all =
-        [
-            .. deployed.Secrets.Select(static s => ((IStoreObject)s, s.Spec?.Annotations)),
-            .. deployed.Configs.Select(static c => ((IStoreObject)c, c.Spec?.Annotations)),
-            .. deployed.Networks.Select(static n => ((IStoreObject)n, n.Spec?.Annotations)),
-        ];
-        return all.Where(o => !used.Contains(Key(o.Item.Kind, o.Annotations)))
-            .Select(static o => new StackChange(StackAction.Remove, o.Item.Kind, o.Item.Name, o.Item.Id));
+        IStoreObject[] all = [.. deployed.Secrets, .. deployed.Configs, .. deployed.Networks];
+        return all.Where(o => !used.Contains(Key(o.Kind, o.GetAnnotations())))
+            .Select(static o => new StackChange(StackAction.Remove, o.Kind, o.Name, o.Id));
 
         // The file contains all versions of a secret if it contains its name.
         static (ObjectKind Kind, string Name) Key(ObjectKind kind, Annotations? annotations) =>
