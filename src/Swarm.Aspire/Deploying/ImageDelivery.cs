@@ -47,7 +47,7 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
     {
         string archive = Directory.EnumerateFiles(directory, "*.tar*").FirstOrDefault()
             ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"the image of {resource.Name} was not built");
-        string repository = $"{LocalImages.Registry}/{stack}/{ApplicationServices.GetName(resource)}";
+        string repository = $"{ImageReference.LocalRegistry}/{stack}/{ApplicationServices.GetName(resource)}";
         try
         {
             for (int attempt = 1; ; attempt++)

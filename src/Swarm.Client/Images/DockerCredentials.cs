@@ -40,12 +40,12 @@ public static class DockerCredentials
             return null;
         }
 
-        string registry = ImageName.Parse(image).Registry;
+        string registry = ImageReference.Parse(image).Registry;
         try
         {
             using JsonDocument document = JsonDocument.Parse(await File.ReadAllTextAsync(file, cancellationToken));
             JsonElement root = document.RootElement;
-            string key = registry == ImageName.DefaultRegistry ? HubKey : registry;
+            string key = registry == ImageReference.DefaultRegistry ? HubKey : registry;
             string helper = root.TryGetProperty("credHelpers", out JsonElement helpers) && helpers.TryGetProperty(key, out JsonElement own)
                 ? own.GetString() ?? "" : Text(root, "credsStore");
             return helper.Length > 0 && await AskHelperAsync(helper, key, cancellationToken) is { } found

@@ -90,7 +90,7 @@ public static class ImageArchive
     {
         ArgumentNullException.ThrowIfNull(path);
         ArgumentNullException.ThrowIfNull(target);
-        ImageName parts = ImageName.Parse(name);
+        ImageReference parts = ImageReference.Parse(name);
         bool isRenamed = false;
         await using FileStream file = File.Create(target);
         await using var writer = new TarWriter(file, TarEntryFormat.Pax, leaveOpen: true);
@@ -120,7 +120,7 @@ public static class ImageArchive
         }
     }
 
-    private static void Rename(JsonNode content, string name, ImageName parts)
+    private static void Rename(JsonNode content, string name, ImageReference parts)
     {
         foreach (JsonObject image in ImageDigest.GetItems(content).OfType<JsonObject>())
         {
@@ -131,8 +131,8 @@ public static class ImageArchive
         {
             if (image["annotations"] is JsonObject annotations)
             {
-                annotations[NameAnnotation] = $"{parts.Registry}/{parts.Repository}:{parts.Tag}";
-                annotations[TagAnnotation] = parts.Tag;
+                annotations[NameAnnotation] = $"{parts.Registry}/{parts.Repository}:{parts.TagOrDefault}";
+                annotations[TagAnnotation] = parts.TagOrDefault;
             }
         }
     }

@@ -49,7 +49,7 @@ public sealed class ImageResolver : IDisposable
 
     /// <summary>Gets the digest of an image.</summary>
     /// <param name="image">
-    /// The image, for example <c>nginx:alpine</c>. If it contains a digest, or starts with <see cref="LocalImages.Registry"/>, the result is the
+    /// The image, for example <c>nginx:alpine</c>. If it contains a digest, or starts with <c>localhost/</c>, the result is the
     /// same image.
     /// </param>
     /// <param name="credentials">The credentials for the registry. Default: none.</param>
@@ -63,8 +63,8 @@ public sealed class ImageResolver : IDisposable
         string image, RegistryCredentials? credentials = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(image);
-        ImageName name = ImageName.Parse(image);
-        if (name.Digest.Length > 0 || name.Registry == LocalImages.Registry)
+        ImageReference name = ImageReference.Parse(image);
+        if (name.Digest is not null || name.Registry == ImageReference.LocalRegistry)
         {
             return new ResolvedImage(image, []);
         }
@@ -88,13 +88,13 @@ public sealed class ImageResolver : IDisposable
         string image, RegistryCredentials? credentials = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(image);
-        return ReadAsync(image, ImageName.Parse(image), credentials, readsConfig: true, cancellationToken);
+        return ReadAsync(image, ImageReference.Parse(image), credentials, readsConfig: true, cancellationToken);
     }
 
     /// <inheritdoc/>
     public void Dispose() => _client.Dispose();
 
-    private static SwarmException Reject(string image, ImageName name, HttpStatusCode status) => status switch
+    private static SwarmException Reject(string image, ImageReference name, HttpStatusCode status) => status switch
     {
         HttpStatusCode.NotFound => new(SwarmErrorCode.NotFound, $"the registry {name.Registry} has no image {image}"),
         HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new(
@@ -117,15 +117,15 @@ public sealed class ImageResolver : IDisposable
         element.TryGetProperty(name, out JsonElement value) ? value.GetString() ?? "" : "";
 
     private async Task<ImageManifest> ReadAsync(
-        string image, ImageName name, RegistryCredentials? credentials, bool readsConfig, CancellationToken cancellationToken)
+        string image, ImageReference name, RegistryCredentials? credentials, bool readsConfig, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(_timeout, _time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
             using HttpResponseMessage response = await GetAsync(
-                name, "manifests/" + (name.Digest.Length > 0 ? name.Digest : name.Tag), credentials, end.Token);
-            string digest = response.Headers.TryGetValues(DigestHeader, out IEnumerable<string>? digests) ? digests.First() : name.Digest;
+                name, "manifests/" + name.PullTag, credentials, end.Token);
+            string digest = response.Headers.TryGetValues(DigestHeader, out IEnumerable<string>? digests) ? digests.First() : name.Digest ?? "";
             if (!response.IsSuccessStatusCode || digest.Length == 0)
             {
                 throw Reject(image, name, response.StatusCode);
@@ -155,7 +155,7 @@ public sealed class ImageResolver : IDisposable
 
     // The manifest of an image for one platform does not contain the platform. The configuration of the image does.
     private async Task<IReadOnlyList<ImagePlatform>> ReadConfigAsync(
-        ImageName name, JsonElement manifest, RegistryCredentials? credentials, CancellationToken cancellationToken)
+        ImageReference name, JsonElement manifest, RegistryCredentials? credentials, CancellationToken cancellationToken)
     {
         string digest = manifest.TryGetProperty("config", out JsonElement config) ? GetText(config, "digest") : "";
         if (digest.Length == 0)
@@ -174,9 +174,9 @@ public sealed class ImageResolver : IDisposable
     }
 
     private async Task<HttpResponseMessage> GetAsync(
-        ImageName name, string part, RegistryCredentials? credentials, CancellationToken cancellationToken)
+        ImageReference name, string part, RegistryCredentials? credentials, CancellationToken cancellationToken)
     {
-        string host = name.Registry == ImageName.DefaultRegistry ? "registry-1.docker.io" : name.Registry;
+        string host = name.Registry == ImageReference.DefaultRegistry ? "registry-1.docker.io" : name.Registry;
         string path = $"{host}/v2/{name.Repository}/{part}";
         SpecRules.ImageForm.Require(Uri.TryCreate("https://" + path, UriKind.Absolute, out Uri? address), path);
         HttpResponseMessage response;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
+using Swarm.Core;
 using Swarm.Runtime.Docker.Secrets;
 
 namespace Swarm.Runtime.Docker.Containers;

@@ -28,7 +28,9 @@ internal static partial class ContainerPlanner
     public static ContainerPlan Plan(ApiTask task, ContainerPlanContext context)
     {
         ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the specification contains no container");
-        ImageReference image = ImageReference.Parse(spec.Image);
+        ImageReference image = spec.Image.Length == 0 ? throw new TaskControllerException("the specification contains no image")
+            : ImageReference.FindProblem(spec.Image) is { } problem ? throw new TaskControllerException(problem)
+            : ImageReference.Parse(spec.Image);
         VersionGates.Check(task, context.EngineApiVersion);
         var template = new TaskTemplate(task, context.Node);
         var create = new CreateContainerParameters

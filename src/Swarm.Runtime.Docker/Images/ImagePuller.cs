@@ -84,7 +84,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
     private async Task PullOrLocalAsync(ImageReference image, AuthConfig? credentials, CancellationToken stop)
     {
         bool local = await IsLocalAsync(image, stop);
-        if (local && (image.Digest is not null || image.Domain == LocalImages.Registry))
+        if (local && (image.Digest is not null || image.Registry == ImageReference.LocalRegistry))
         {
             return;
         }
@@ -128,7 +128,7 @@ internal sealed class ImagePuller(EngineAccess access, DockerExecutorOptions opt
         var progress = new PullProgress(() => silence.CancelAfter(stall));
         try
         {
-            var desired = new ImagesCreateParameters { FromImage = $"{image.Domain}/{image.Path}", Tag = image.PullTag };
+            var desired = new ImagesCreateParameters { FromImage = $"{image.Registry}/{image.Repository}", Tag = image.PullTag };
             await session.Client.Images.CreateImageAsync(desired, credentials, progress, both.Token);
             return progress.Error;
         }

@@ -32,9 +32,10 @@ internal sealed class StackImages(StackDeployOptions options)
             return false;
         }
 
-        ImageName desired = ImageName.Parse(image);
-        ImageName actual = ImageName.Parse(current);
-        return desired == (desired.Digest.Length > 0 ? actual : actual with { Digest = "" });
+        ImageReference desired = ImageReference.Parse(image);
+        ImageReference actual = ImageReference.Parse(current);
+        return (desired.Registry, desired.Repository, desired.TagOrDefault) == (actual.Registry, actual.Repository, actual.TagOrDefault)
+            && (desired.Digest is null || desired.Digest == actual.Digest);
     }
 
     /// <summary>Prepares the image of a service.</summary>

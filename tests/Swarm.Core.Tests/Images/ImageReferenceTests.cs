@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using CsCheck;
-using Swarm.Runtime.Docker.Containers;
 
-namespace Swarm.Runtime.Docker.Tests.Containers;
+namespace Swarm.Core.Tests;
 
 public class ImageReferenceTests
 {
@@ -23,12 +21,12 @@ public class ImageReferenceTests
     public void Parse_GoodReference_MakesItWhole(string text, string familiar, string canonical)
     {
         ImageReference image = ImageReference.Parse(text);
+        Assert.Null(ImageReference.FindProblem(text));
         Assert.Equal(familiar, image.Familiar);
         Assert.Equal(canonical, image.Canonical);
     }
 
     [Theory]
-    [InlineData("", "contains no image")]
     [InlineData("Busybox", "lower case")]
     [InlineData("a b", "repository name")]
     [InlineData("a//b", "repository name")]
@@ -41,26 +39,24 @@ public class ImageReferenceTests
     [InlineData("a@sha256:12", "not a valid digest")]
     [InlineData("a@md5:" + Hex, "not a valid digest")]
     [InlineData(Hex, "it is an image id")]
-    public void Parse_BadReference_IsRejectedWithWhatIsWrong(string text, string why)
-    {
-        var error = Assert.Throws<TaskControllerException>(() => ImageReference.Parse(text));
-        Assert.Equal(TaskControllerErrorKind.Fatal, error.Kind);
-        Assert.Contains(why, error.Message, StringComparison.Ordinal);
-    }
+    public void FindProblem_BadReference_SaysWhatIsWrong(string text, string why) =>
+        Assert.Contains(why, ImageReference.FindProblem(text), StringComparison.Ordinal);
+
+    // Managers accept what the grammar allows, because other engines can know other algorithms.
+    [Fact]
+    public void IsValid_DigestOfAnUnknownAlgorithm_IsTrue() => Assert.True(ImageReference.IsValid("a@md5:" + Hex));
 
     [Fact]
     public void Parse_AnyText_IsReadOrRejectedAndReadsBackTheSame() =>
         Gen.Char["abzAZ019._-/:@[]é \n"].Array[0, 60].Select(static chars => new string(chars)).Sample(static text =>
         {
-            ImageReference image;
-            try
-            {
-                image = ImageReference.Parse(text);
-            }
-            catch (TaskControllerException)
+            if (ImageReference.FindProblem(text) is not null)
             {
                 return;
             }
+
+            Assert.True(ImageReference.IsValid(text));
+            ImageReference image = ImageReference.Parse(text);
 
             Assert.Equal(image, ImageReference.Parse(image.Familiar));
             Assert.Equal(image, ImageReference.Parse(image.Canonical));

@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
+using Swarm.Specs;
+
+namespace Swarm.Core;
+
+/// <summary>
+/// The parts of an image reference: [REGISTRY[:PORT]/]REPOSITORY[:TAG][@ALGORITHM:HEX]. The grammar comes from the package "reference" of the
+/// distribution project. Clients only need the parts (<see cref="Parse"/>). Managers check the grammar (<see cref="IsValid"/>). Nodes also
+/// check what an engine can pull (<see cref="FindProblem"/>).
+/// </summary>
+/// <param name="Registry">For example docker.io, which is the default, or localhost:5000.</param>
+/// <param name="Repository">For example library/busybox. In docker.io, a name with one part belongs to library/.</param>
+/// <param name="Tag">The tag. Null only if there is a digest: otherwise the default is latest.</param>
+/// <param name="Digest">For example sha256:…. Null if there is none.</param>
+internal sealed partial record ImageReference(string Registry, string Repository, string? Tag, string? Digest)
+{
+    public const string DefaultRegistry = "docker.io";
+
+    /// <summary>
+    /// The registry of images that no registry has, for example in <c>localhost/web:1.4</c>. If a node has such an image, it uses the image
+    /// without asking a registry. So nobody can replace the image through a registry, and tasks start faster.
+    /// </summary>
+    public const string LocalRegistry = "localhost";
+
+    private const string LibraryPrefix = "library/";
+    private const string DefaultTag = "latest";
+    private const int MaxName = 255;
+    private const int MaxText = 1024;
+
+    public string TagOrDefault => Tag ?? DefaultTag;
+
+    /// <summary>The short form with tag and digest. Containers are created with this form.</summary>
+    public string Familiar => FamiliarName + Suffix;
+
+    /// <summary>The complete form.</summary>
+    public string Canonical => $"{Registry}/{Repository}{Suffix}";
+
+    /// <summary>The version to pull: the digest, or the tag if there is no digest.</summary>
+    public string PullTag => Digest ?? TagOrDefault;
+
+    private string FamiliarName => Registry != DefaultRegistry ? $"{Registry}/{Repository}"
+        : Repository.Split('/') is ["library", string name] ? name
+        : Repository;
+
+    private string Suffix => (Tag is null ? "" : ":" + Tag) + (Digest is null ? "" : "@" + Digest);
+
+    /// <summary>Finds the parts of a reference. It does not check their characters.</summary>
+    /// <exception cref="SwarmException">The name or the tag is empty.</exception>
+    public static ImageReference Parse(string text)
+    {
+        ImageReference image = Split(text, out string name);
+        SpecRules.ImageForm.Require(name.Length > 0 && image.Tag is not "", text);
+        return image.Digest is "" ? image with { Tag = image.TagOrDefault, Digest = null } : image;
+    }
+
+    /// <summary>Checks the grammar. A digest can have any algorithm. An image id of 64 hexadecimal digits is not valid.</summary>
+    public static bool IsValid(string text) =>
+        text.Length <= MaxText && Split(text, out string name) is var image && name.Length <= MaxName
+        && (image.Digest is null || AnyDigestPattern().IsMatch(image.Digest)) && image.FindNameProblem(text) is null;
+
+    /// <summary>Says why an engine cannot use a reference. Null if it can.</summary>
+    public static string? FindProblem(string text)
+    {
+        if (text.Length > MaxText)
+        {
+            return Describe(text[..40] + "…", $"it is longer than {MaxText} characters");
+        }
+
+        ImageReference image = Split(text, out _);
+        return image.Digest is { } digest && !KnownDigestPattern().IsMatch(digest)
+                ? Describe(text, $"'{digest}' is not a valid digest. Use sha256: and 64 hexadecimal digits")
+            : image.FindNameProblem(text) is { } problem ? Describe(text, problem)
+            : image.Registry.Length + 1 + image.Repository.Length > MaxName
+                ? Describe(text[..40] + "…", $"the repository name is longer than {MaxName} characters")
+            : null;
+    }
+
+    public override string ToString() => Familiar;
+
+    // The name is the text without its tag and its digest.
+    private static ImageReference Split(string text, out string name)
+    {
+        int at = text.IndexOf('@', StringComparison.Ordinal);
+        string? digest = at < 0 ? null : text[(at + 1)..];
+        string? tag = at < 0 ? DefaultTag : null;
+        name = at < 0 ? text : text[..at];
+        int colon = name.LastIndexOf(':');
+        if (colon > name.LastIndexOf('/'))
+        {
+            (name, tag) = (name[..colon], name[(colon + 1)..]);
+        }
+
+        // The first part is a registry only if it looks like one. Example: "a/b" is a repository of docker.io, but "a.b/c" is not.
+        int slash = name.IndexOf('/', StringComparison.Ordinal);
+        string first = slash < 0 ? "" : name[..slash];
+        bool isRegistry = first == LocalRegistry || first.AsSpan().ContainsAny('.', ':') || first.AsSpan().ContainsAnyInRange('A', 'Z');
+        string registry = isRegistry && first != "index.docker.io" ? first : DefaultRegistry;
+        string repository = isRegistry ? name[(slash + 1)..] : name;
+        bool isOfficial = registry == DefaultRegistry && !repository.Contains('/', StringComparison.Ordinal);
+        return new ImageReference(registry, isOfficial ? LibraryPrefix + repository : repository, tag, digest);
+    }
+
+    private static string Describe(string text, string problem) => $"invalid image reference '{text}': {problem}";
+
+    private string? FindNameProblem(string text) =>
+        !TagPattern().IsMatch(TagOrDefault)
+            ? $"'{Tag}' is not a valid tag. Use 1 to 128 letters, digits, '_', '.' and '-'. The first character must not be '.' or '-'"
+        : IdPattern().IsMatch(text) ? "it is an image id, but a name is required"
+        : !RegistryPattern().IsMatch(Registry) ? $"'{Registry}' is not a valid registry"
+        : Repository.AsSpan().ContainsAnyInRange('A', 'Z') ? "the repository name must be in lower case"
+        : !RepositoryPattern().IsMatch(Repository)
+            ? "the repository name can contain only lower-case letters and digits, with '.', '_', '__' or '-' between them"
+        : null;
+
+    [GeneratedRegex(@"^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}\z")]
+    private static partial Regex TagPattern();
+
+    [GeneratedRegex(@"^[a-f0-9]{64}\z")]
+    private static partial Regex IdPattern();
+
+    [GeneratedRegex(@"^[A-Za-z][A-Za-z0-9]*(?:[-_+.][A-Za-z][A-Za-z0-9]*)*:[0-9a-fA-F]{32,}\z")]
+    private static partial Regex AnyDigestPattern();
+
+    [GeneratedRegex(@"^(?:sha256:[0-9a-f]{64}|sha384:[0-9a-f]{96}|sha512:[0-9a-f]{128})\z")]
+    private static partial Regex KnownDigestPattern();
+
+    [GeneratedRegex(
+        @"^(?:\[[a-fA-F0-9:]+\]|[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?)*)(?::[0-9]+)?\z")]
+    private static partial Regex RegistryPattern();
+
+    [GeneratedRegex(@"^[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*(?:/[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*)*\z")]
+    private static partial Regex RepositoryPattern();
+}
