@@ -2,6 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Samples.Swarmctl.Output;
 using Option = System.CommandLine.Option;
 
@@ -42,13 +43,7 @@ internal sealed class LogFlags
     /// <returns>The options.</returns>
     public LogSubscriptionOptions GetOptions(Invocation run)
     {
-        var options = new LogSubscriptionOptions { Follow = run.Get(_follow) };
-        if (run.Get(_tail) is { } lines and >= 0)
-        {
-            // The API uses -1 for no lines, -2 for the last line, -3 for the last two lines. 0 means all lines.
-            options.Tail = -lines - 1;
-        }
-
+        var options = new LogSubscriptionOptions { Follow = run.Get(_follow), Tail = LogTail.Last(run.Get(_tail) ?? -1) };
         if (run.Get(_since) is { } since)
         {
             options.Since = Timestamp.FromDateTimeOffset(since.Get(run.Now));

@@ -30,8 +30,7 @@ internal sealed class LogFeed(SwarmClient client, LogSelector selector, int tail
     {
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
 
-        // In the control API, 0 means all lines, and -N-1 means the last N lines of each task.
-        var options = new LogSubscriptionOptions { Follow = true, Tail = -(long)tail - 1 };
+        var options = new LogSubscriptionOptions { Follow = true, Tail = LogTail.Last(tail) };
         IAsyncEnumerator<LogMessage> messages = client.Logs.ReadAsync(selector, options, end.Token).GetAsyncEnumerator(end.Token);
         Task<LogLine?> next = ReadNextAsync(messages, end.Token);
         try

@@ -2,6 +2,7 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Streams;
@@ -40,7 +41,6 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
         return new LogQuery(options, request.Flag("timestamps"), request.Flag("details"));
     }
 
-    // In the control API, 0 means all lines, and -N-1 means the last N lines of each task.
     private static long ReadTail(string text)
     {
         if (text is "" or "all")
@@ -53,7 +53,7 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
             throw CreateError("tail value must be a positive integer or \"all\"");
         }
 
-        return lines >= 0 ? -(long)lines - 1 : throw CreateError("negative tail values not supported");
+        return lines >= 0 ? LogTail.Last(lines) : throw CreateError("negative tail values not supported");
     }
 
     private static EngineApiException CreateError(string text) => new(StatusCodes.Status500InternalServerError, text);

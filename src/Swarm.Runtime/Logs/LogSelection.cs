@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core;
 
 namespace Swarm.Runtime;
 
@@ -17,8 +18,7 @@ public static class LogSelection
     /// <summary>Gets the number of stored lines to return.</summary>
     /// <param name="options">The subscription.</param>
     /// <returns>The number of last lines. 0 returns only new lines, null returns all lines.</returns>
-    public static int? Tail(LogSubscriptionOptions options) =>
-        options.Tail >= 0 ? null : (int)Math.Min(int.MaxValue, -(options.Tail + 1));
+    public static int? Tail(LogSubscriptionOptions options) => LogTail.GetLines(options.Tail);
 
     /// <summary>Gets the number of stored lines to skip at the start.</summary>
     /// <param name="options">The subscription.</param>
