@@ -3,9 +3,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Commands;
-using Swarm.Samples.Swarmctl.Completion;
-using Swarm.Samples.Swarmctl.Flags;
 using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;

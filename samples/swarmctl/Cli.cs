@@ -3,9 +3,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
-using Swarm.Samples.Swarmctl.Terminals;
 
 namespace Swarm.Samples.Swarmctl;
 

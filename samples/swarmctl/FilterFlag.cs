@@ -2,8 +2,6 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Google.Protobuf;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 
 namespace Swarm.Samples.Swarmctl;
 

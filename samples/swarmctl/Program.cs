@@ -1,8 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
-using Swarm.Samples.Swarmctl;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Terminals;
 
 using ImageResolver? images = ImageFlags.NeedRegistry(args) ? new ImageResolver(TimeSpan.FromSeconds(5)) : null;
 if (images is null)

@@ -2,9 +2,8 @@
 using System.CommandLine;
 using System.Globalization;
 using Swarm.Client;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl backup</c> and <c>swarmctl restore</c>.</summary>
 internal static class BackupCommands

@@ -5,11 +5,9 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl client …</c>.</summary>
 internal static class ClientCommands

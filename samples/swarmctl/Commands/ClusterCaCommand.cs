@@ -4,11 +4,10 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Samples.Swarmctl.Flags;
 using Swarm.Security;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl cluster ca</c>. It has the flags of <c>docker swarm ca</c>.</summary>
 internal static class ClusterCaCommand

@@ -2,9 +2,8 @@
 using System.CommandLine;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Completion;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl completion</c>, and the hidden command that its scripts call.</summary>
 internal static class CompletionCommand

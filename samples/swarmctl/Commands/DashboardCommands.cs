@@ -4,9 +4,8 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl dashboard …</c>.</summary>
 internal static class DashboardCommands

@@ -5,10 +5,8 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The common parts of the commands for secrets and configs.</summary>
 internal static class DataCommands

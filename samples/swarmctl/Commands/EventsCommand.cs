@@ -3,9 +3,8 @@ using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Client;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl events</c>.</summary>
 internal static class EventsCommand

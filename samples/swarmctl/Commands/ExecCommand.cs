@@ -5,12 +5,9 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Completion;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Terminals;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl task exec</c>. Its flags are those of <c>docker exec</c>.</summary>
 internal static class ExecCommand

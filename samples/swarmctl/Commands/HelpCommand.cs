@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl help</c>, which prints the same as the flag <c>--help</c>.</summary>
 internal static class HelpCommand

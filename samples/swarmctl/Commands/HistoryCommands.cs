@@ -3,10 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Api.Ext;
 using Swarm.Client;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl service history</c> and <c>swarmctl service diff</c>.</summary>
 internal static class HistoryCommands

@@ -3,11 +3,8 @@ using System.CommandLine;
 using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
-using Swarm.Samples.Swarmctl.Terminals;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl image …</c>.</summary>
 internal static class ImageCommands

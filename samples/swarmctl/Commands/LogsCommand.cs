@@ -3,11 +3,9 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl service logs</c>, <c>task logs</c> and <c>node logs</c>.</summary>
 internal static class LogsCommand

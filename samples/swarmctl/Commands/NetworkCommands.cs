@@ -2,10 +2,8 @@
 using System.CommandLine;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl network …</c>.</summary>
 internal static class NetworkCommands

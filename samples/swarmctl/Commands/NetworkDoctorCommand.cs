@@ -3,9 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl network doctor</c>.</summary>
 internal static class NetworkDoctorCommand

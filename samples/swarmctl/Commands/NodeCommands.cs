@@ -3,12 +3,10 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl node …</c>.</summary>
 internal static class NodeCommands
@@ -179,19 +177,8 @@ internal static class NodeCommands
                 spec =>
                 {
                     label.Apply(run.Result, (spec.Annotations ??= new Annotations()).Labels);
-                    spec.Availability = run.Get(availability) switch
-                    {
-                        "active" => Availability.Active,
-                        "pause" => Availability.Pause,
-                        "drain" => Availability.Drain,
-                        _ => spec.Availability,
-                    };
-                    spec.DesiredRole = run.Get(role) switch
-                    {
-                        "worker" => NodeRole.Worker,
-                        "manager" => NodeRole.Manager,
-                        _ => spec.DesiredRole,
-                    };
+                    spec.Availability = run.Result.GetWord<Availability>(availability) ?? spec.Availability;
+                    spec.DesiredRole = run.Result.GetWord<NodeRole>(role) ?? spec.DesiredRole;
                 },
                 run.Cancellation);
         });

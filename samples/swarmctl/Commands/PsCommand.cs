@@ -5,10 +5,9 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl service ps</c>, <c>swarmctl stack ps</c> and <c>swarmctl node ps</c>.</summary>
 internal static class PsCommand

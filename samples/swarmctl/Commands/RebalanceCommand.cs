@@ -3,11 +3,9 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl service rebalance</c>. Without a flag, it only shows what it would do.</summary>
 internal static class RebalanceCommand

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api.Objects;
-using Swarm.Samples.Swarmctl.Flags;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl service rollback</c>.</summary>
 internal static class RollbackCommand

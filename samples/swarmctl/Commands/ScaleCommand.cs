@@ -4,7 +4,7 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl service scale</c>.</summary>
 internal static class ScaleCommand
@@ -24,10 +24,10 @@ internal static class ScaleCommand
             // First check everything, so that a mistake in the last argument does not change the first service.
             (string Name, ulong Replicas)[] desired = [.. run.Get(scales).Select(Read)];
             var services = new List<Service>();
-            foreach ((string name, _) in desired)
+            foreach ((string name, ulong replicas) in desired)
             {
                 services.Add(await run.Client.Services.ResolveAsync(name, run.Cancellation));
-                RequireReplicas(services[^1].Spec, name);
+                SetReplicas(services[^1].Spec.Clone(), name, replicas);
             }
 
             foreach ((Service service, (string name, ulong replicas)) in services.Zip(desired))
@@ -50,20 +50,6 @@ internal static class ScaleCommand
         return (text[..separator], replicas);
     }
 
-    private static void RequireReplicas(ServiceSpec spec, string name) => Cli.Require(
-        spec.ModeCase is ServiceSpec.ModeOneofCase.Replicated or ServiceSpec.ModeOneofCase.ReplicatedJob,
-        $"service {name} is global: it has one task on each node, and no number of replicas");
-
-    private static void SetReplicas(ServiceSpec spec, string name, ulong replicas)
-    {
-        RequireReplicas(spec, name);
-        if (spec.Replicated is { } service)
-        {
-            service.Replicas = replicas;
-        }
-        else
-        {
-            spec.ReplicatedJob.TotalCompletions = replicas;
-        }
-    }
+    private static void SetReplicas(ServiceSpec spec, string name, ulong replicas) => Cli.Require(
+        ServiceSpecMapper.TrySetReplicas(spec, replicas), $"service {name} is global: it has one task on each node, and no number of replicas");
 }

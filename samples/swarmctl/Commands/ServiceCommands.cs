@@ -5,12 +5,10 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl service …</c>.</summary>
 internal static class ServiceCommands

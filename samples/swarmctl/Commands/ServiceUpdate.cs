@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Changes the specs of services.</summary>
 internal static class ServiceUpdate

@@ -4,10 +4,8 @@ using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Client;
 using Swarm.Compose;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl stack …</c>. They have the flags of <c>docker stack</c>, and find the stacks of this program.</summary>
 internal static class StackCommands

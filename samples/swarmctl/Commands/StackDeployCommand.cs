@@ -3,9 +3,8 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl stack deploy</c>.</summary>
 internal static class StackDeployCommand

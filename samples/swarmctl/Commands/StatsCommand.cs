@@ -2,11 +2,9 @@
 using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl stats</c>. It works like <c>docker stats</c>, for the tasks of all nodes.</summary>
 internal static class StatsCommand

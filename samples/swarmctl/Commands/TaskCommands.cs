@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl task …</c>.</summary>
 internal static class TaskCommands

@@ -3,7 +3,7 @@ using System.CommandLine;
 using System.Reflection;
 using Swarm.Client;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The command <c>swarmctl version</c>.</summary>
 internal static class VersionCommand

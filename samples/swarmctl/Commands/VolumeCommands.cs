@@ -3,10 +3,8 @@ using System.CommandLine;
 using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl volume …</c>.</summary>
 internal static class VolumeCommands
@@ -146,13 +144,13 @@ internal static class VolumeCommands
     private static Command Update(Cli cli)
     {
         Argument<string> id = Id();
-        Option<string?> availability = VolumeAvailabilityFlag.Create();
+        Option<string?> availability = VolumeCreateFlags.CreateAvailability();
         return cli.CreateCommand("update", "Change the availability of a volume", [id, availability], async run =>
         {
             Cli.Require(run.Get(availability) is not null, "nothing to change: add --availability active, pause or drain");
             Volume volume = await run.Client.Volumes.ResolveAsync(run.Get(id), run.Cancellation);
             await run.Client.Volumes.UpdateAsync(
-                volume.Id, spec => spec.Availability = VolumeAvailabilityFlag.Parse(run.Get(availability))!.Value, run.Cancellation);
+                volume.Id, spec => spec.Availability = run.Result.GetWord<VolumeSpec.Types.VolumeAvailability>(availability)!.Value, run.Cancellation);
             run.Output.WriteLine(run.Get(id));
         });
     }

@@ -3,9 +3,8 @@ using System.CommandLine;
 using Spectre.Console;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
 
-namespace Swarm.Samples.Swarmctl.Commands;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// The flags that wait for services. On a terminal, a command waits and redraws its progress, as <c>docker service</c> does. Elsewhere it

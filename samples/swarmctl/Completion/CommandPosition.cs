@@ -2,7 +2,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 
-namespace Swarm.Samples.Swarmctl.Completion;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// A place on a command line. The words before it select the command, and the flag or argument whose value is at this place. Immutable.

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Completion;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Finds the command that a user probably means with an unknown word.</summary>
 internal static class CommandSuggestion

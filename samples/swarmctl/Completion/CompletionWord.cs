@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Samples.Swarmctl.Completion;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>A word that can follow on a command line.</summary>
 /// <param name="Value">The word.</param>

@@ -3,10 +3,9 @@ using Swarm.Api;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Output;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Completion;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Reads the names of objects for completions.</summary>
 internal static class ObjectNames

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Samples.Swarmctl.Completion;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// The scripts that connect shells with <c>swarmctl __complete</c>. This command prints a word, a tab and a description in each line.

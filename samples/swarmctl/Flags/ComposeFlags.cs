@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Swarm.Compose;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that select Compose files and their variables.</summary>
 internal sealed class ComposeFlags

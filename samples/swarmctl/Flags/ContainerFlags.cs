@@ -5,7 +5,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Flags of <c>docker service</c> for containers that SwarmKit's swarmctl does not have.</summary>
 internal sealed class ContainerFlags
@@ -116,13 +116,7 @@ internal sealed class ContainerFlags
         container.ReadOnly = result.GetValue(_readOnly) ?? container.ReadOnly;
         container.PidsLimit = result.GetValue(_maxPids) ?? container.PidsLimit;
         container.OomScoreAdj = result.GetValue(_oomScore) ?? container.OomScoreAdj;
-        container.Isolation = result.GetValue(_isolation) switch
-        {
-            "default" => ContainerSpec.Types.Isolation.Default,
-            "process" => ContainerSpec.Types.Isolation.Process,
-            "hyperv" => ContainerSpec.Types.Isolation.Hyperv,
-            _ => container.Isolation,
-        };
+        container.Isolation = result.GetWord<ContainerSpec.Types.Isolation>(_isolation) ?? container.Isolation;
         container.Healthcheck = Health.Apply(result, container.Healthcheck);
     }
 

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Google.Protobuf;
-using Swarm.Samples.Swarmctl.Terminals;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The file with the data of a secret or config: an argument as in docker, or the flag --file as in SwarmKit's tool.</summary>
 internal sealed class DataFile

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The names that <c>docker service</c> has for flags of SwarmKit's tool. Users can use both names.</summary>
 internal static class DockerNames

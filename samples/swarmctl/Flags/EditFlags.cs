@@ -3,7 +3,7 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>A flag that replaces all values of a list, with two flags that add and remove single values.</summary>
 /// <param name="create">Creates a flag from its name and its description.</param>
@@ -45,12 +45,7 @@ internal sealed class EditFlags(
             SpecFlags.Replace(list, result.GetValue(Replace)!);
         }
 
-        string[] added = result.GetValue(_add) ?? [];
-        HashSet<string> changed = [.. result.GetValue(Remove) ?? [], .. added.Select(keyOf)];
-        if (changed.Count > 0)
-        {
-            SpecFlags.Replace(list, [.. list.Where(v => !changed.Contains(keyOf(v))), .. added]);
-        }
+        SpecFlags.Edit(list, result.GetValue(Remove), result.GetValue(_add), keyOf);
     }
 
     /// <summary>Changes a map as the flags say.</summary>

@@ -3,7 +3,7 @@ using System.CommandLine;
 using Google.Protobuf.Collections;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// The flags for environment variables. As in docker, a name without a value gets the value of this program's own variable.

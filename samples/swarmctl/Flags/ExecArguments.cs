@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Samples.Swarmctl.Completion;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// The arguments of <c>docker exec</c>: TASK COMMAND [ARG...]. All words after the task belong to the program, also if they start with a

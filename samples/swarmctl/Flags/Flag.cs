@@ -3,8 +3,9 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using Swarm.Core;
 using Swarm.Specs;
+using ProtoDuration = Google.Protobuf.WellKnownTypes.Duration;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// Creates flags. An invalid value causes an error with the flag, the value and the valid format. The error occurs before the command
@@ -176,4 +177,19 @@ internal static class Flag
 
     private static SwarmException Invalid(string[] words) =>
         new(SwarmErrorCode.InvalidArgument, $"use {string.Join(", ", words[..^1])}{(words.Length > 1 ? " or " : "")}{words[^1]}");
+
+    /// <summary>Gets the value with the name of the word of a flag from <see cref="OneOf(string, string, string[])"/>. Null without the flag.</summary>
+    public static T? GetWord<T>(this ParseResult result, Option<string?> option)
+        where T : struct, Enum => SpecText.ParseWord<T>(result.GetValue(option));
+
+    /// <summary>Gets the value of a flag from <see cref="Duration"/> as a message. Null without the flag.</summary>
+    public static ProtoDuration? GetDuration(this ParseResult result, Option<TimeSpan?> option) =>
+        result.GetValue(option) is { } time ? ProtoDuration.FromTimeSpan(time) : null;
+
+    /// <summary>Gives a flag other names.</summary>
+    public static Option<T> WithAlias<T>(this Option<T> option, params string[] aliases)
+    {
+        Array.ForEach(aliases, option.Aliases.Add);
+        return option;
+    }
 }

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Option = System.CommandLine.Option;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that configure the health check of a container.</summary>
 internal sealed class HealthFlags
@@ -65,13 +64,11 @@ internal sealed class HealthFlags
             health.Test.Clear();
         }
 
-        health.Interval = ToDuration(result.GetValue(_interval)) ?? health.Interval;
-        health.Timeout = ToDuration(result.GetValue(_timeout)) ?? health.Timeout;
+        health.Interval = result.GetDuration(_interval) ?? health.Interval;
+        health.Timeout = result.GetDuration(_timeout) ?? health.Timeout;
         health.Retries = (int)(result.GetValue(_retries) ?? health.Retries);
-        health.StartPeriod = ToDuration(result.GetValue(_startPeriod)) ?? health.StartPeriod;
-        health.StartInterval = ToDuration(result.GetValue(_startInterval)) ?? health.StartInterval;
+        health.StartPeriod = result.GetDuration(_startPeriod) ?? health.StartPeriod;
+        health.StartInterval = result.GetDuration(_startInterval) ?? health.StartInterval;
         return health;
     }
-
-    private static Duration? ToDuration(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
 }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Samples.Swarmctl.Completion;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// The arguments of <c>docker service create</c>: IMAGE [COMMAND] [ARG...]. SwarmKit's tool has only flags for them, so this class converts

@@ -5,7 +5,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags for the registry of an image.</summary>
 internal sealed class ImageFlags
@@ -53,7 +53,7 @@ internal sealed class ImageFlags
         {
             if (credentials is not null)
             {
-                spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = credentials.Encode() };
+                new ServiceBuilder(spec).Container(container => container.Registry(credentials));
             }
 
             if (resolved is not null)

@@ -2,8 +2,9 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags for jobs: their limits, schedule and history.</summary>
 internal sealed class JobFlags
@@ -53,7 +54,7 @@ internal sealed class JobFlags
         if (result.GetValue(_history) is { } runs)
         {
             Cli.Require(runs is > 0 and <= JobRuns.MaxHistory, $"--job-history must be from 1 to {JobRuns.MaxHistory}");
-            spec.Annotations.Labels[JobRuns.HistoryLabel] = JobRuns.FormatHistory((int)runs);
+            new ServiceBuilder(spec).KeepRuns((int)runs);
         }
 
         Schedule(result, spec);
@@ -76,18 +77,10 @@ internal sealed class JobFlags
         JobSchedule? before = JobSchedule.Find(spec);
         expression ??= before?.Expression;
         Cli.Require(expression is not null, "the job has no schedule: add --cron");
-        JobOverlap overlap = result.GetValue(_overlap) switch
-        {
-            "wait" => JobOverlap.Wait,
-            "replace" => JobOverlap.Replace,
-            "skip" => JobOverlap.Skip,
-            _ => before?.Overlap ?? JobOverlap.Skip,
-        };
-        JobSchedule.Write(
-            spec.Annotations,
+        new ServiceBuilder(spec).Schedule(
             expression!,
             result.GetValue(_timeZone) ?? before?.TimeZone.Id,
-            overlap,
+            result.GetWord<JobOverlap>(_overlap) ?? before?.Overlap ?? JobOverlap.Skip,
             result.GetValue(_deadline) ?? before?.Deadline);
     }
 }

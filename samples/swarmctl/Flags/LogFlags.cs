@@ -3,10 +3,9 @@ using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Output;
 using Option = System.CommandLine.Option;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags of the <c>logs</c> commands. They are the same as in <c>docker service logs</c>.</summary>
 internal sealed class LogFlags

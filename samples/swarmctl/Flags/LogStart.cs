@@ -2,7 +2,7 @@
 using System.Globalization;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The value of <c>--since</c>, and of the filter <c>until</c>: a time, or an age. Immutable.</summary>
 /// <param name="Time">The time. Null for an age.</param>

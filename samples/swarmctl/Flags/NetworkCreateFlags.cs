@@ -6,7 +6,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The argument and the flags of <c>network create</c>, with the names of SwarmKit and of Docker.</summary>
 internal sealed class NetworkCreateFlags

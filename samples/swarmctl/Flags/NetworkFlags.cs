@@ -3,7 +3,7 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags for the networks of a service.</summary>
 internal sealed class NetworkFlags

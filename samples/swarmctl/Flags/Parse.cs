@@ -3,7 +3,7 @@ using System.Globalization;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Parses numbers. The exceptions describe the valid format. <see cref="Flag"/> adds the flag and its value.</summary>
 internal static class Parse

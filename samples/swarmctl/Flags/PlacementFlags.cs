@@ -5,7 +5,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that select the nodes for the tasks.</summary>
 internal sealed class PlacementFlags
@@ -79,10 +79,7 @@ internal sealed class PlacementFlags
         if (result.IsSet(_addedPreference) || result.IsSet(_removedPreference))
         {
             RepeatedField<PlacementPreference> preferences = (spec.Placement ??= new Placement()).Preferences;
-            PlacementPreference[] removed = result.GetValue(_removedPreference) ?? [];
-            PlacementPreference[] added = result.GetValue(_addedPreference) ?? [];
-            SpecFlags.Replace(
-                preferences, [.. preferences.Where(p => !removed.Contains(p) && !added.Contains(p)), .. added.Select(static p => p.Clone())]);
+            SpecFlags.Edit(preferences, result.GetValue(_removedPreference), result.GetValue(_addedPreference), static p => p);
         }
 
         if (result.GetValue(_maxPerNode) is { } max)
@@ -91,23 +88,17 @@ internal sealed class PlacementFlags
         }
     }
 
-    /// <summary>Changes the labels of a service that control its placement.</summary>
-    /// <param name="result">The parsed command line.</param>
-    /// <param name="annotations">The annotations of the service.</param>
-    public void Apply(ParseResult result, Annotations annotations)
+    /// <summary>Applies the flags whose values are labels of the service.</summary>
+    public void ApplyLabels(ParseResult result, ServiceBuilder service)
     {
         if (result.GetValue(_strategy) is { } strategy)
         {
-            annotations.Labels[PlacementLabels.Strategy] = strategy;
+            service.Label(PlacementLabels.Strategy, strategy);
         }
 
         if (result.GetValue(_rebalance) is { } rebalance)
         {
-            annotations.Labels.Remove(RebalanceLabels.Service);
-            if (rebalance is RebalanceLabels.Never or RebalanceLabels.Always)
-            {
-                annotations.Labels[RebalanceLabels.Service] = rebalance;
-            }
+            service.Rebalance(rebalance == "auto" ? null : rebalance == RebalanceLabels.Always);
         }
     }
 }

@@ -3,7 +3,7 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags of the <c>prune</c> commands, with the names of docker. Without --force, the user must confirm the removal.</summary>
 internal sealed class PruneFlags

@@ -6,7 +6,7 @@ using Swarm.Specs;
 using Mode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags for the published ports and the name of a service.</summary>
 internal sealed class PublishFlags
@@ -46,9 +46,9 @@ internal sealed class PublishFlags
     /// <exception cref="SwarmException">The service does not publish a removed port, or its tasks do not support a port.</exception>
     public void Apply(ParseResult result, ServiceSpec spec)
     {
-        if (result.GetValue(_mode) is { } mode)
+        if (result.GetWord<Mode>(_mode) is { } mode)
         {
-            (spec.Endpoint ??= new EndpointSpec()).Mode = mode == "dnsrr" ? Mode.Dnsrr : Mode.Vip;
+            (spec.Endpoint ??= new EndpointSpec()).Mode = mode;
         }
 
         if (!result.IsSet(_ports) && !result.IsSet(_publish) && !Edits.Any(result.IsSet))
@@ -83,12 +83,8 @@ internal sealed class PublishFlags
             "a process opens its own ports on its node: mode=host works only for containers");
     }
 
-    private static Option<PortPublication[]> Create(string name, string description, string alias)
-    {
-        Option<PortPublication[]> option = Flag.Many(name, description, "port", PublishText.Parse);
-        option.Aliases.Add(alias);
-        return option;
-    }
+    private static Option<PortPublication[]> Create(string name, string description, string alias) =>
+        Flag.Many(name, description, "port", PublishText.Parse).WithAlias(alias);
 
     private static string Describe(PortConfig port) => $"{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}";
 

@@ -4,7 +4,7 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that reserve and limit resources.</summary>
 internal sealed class ResourceFlags
@@ -82,12 +82,9 @@ internal sealed class ResourceFlags
                 (resources.Reservations ??= new Resources()).Generic, result.GetValue(_generic)!.Select(static g => g.Clone()));
         }
 
-        GenericResource[] added = result.GetValue(_addedGeneric) ?? [];
-        HashSet<string> changed = [.. result.GetValue(_removedGeneric) ?? [], .. added.Select(KindOf)];
-        if (changed.Count > 0)
+        if (result.GetValue(_addedGeneric) is { Length: > 0 } || result.GetValue(_removedGeneric) is { Length: > 0 })
         {
-            RepeatedField<GenericResource> generic = (resources.Reservations ??= new Resources()).Generic;
-            SpecFlags.Replace(generic, [.. generic.Where(g => !changed.Contains(KindOf(g))), .. added.Select(static g => g.Clone())]);
+            SpecFlags.Edit((resources.Reservations ??= new Resources()).Generic, result.GetValue(_removedGeneric), result.GetValue(_addedGeneric), KindOf);
         }
 
         resources.SwapBytes = result.GetValue(_swap) ?? resources.SwapBytes;

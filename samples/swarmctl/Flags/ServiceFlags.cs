@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Specs;
 using MountType = Swarm.Api.Mount.Types.Type;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags of <c>service create</c> and <c>service update</c>.</summary>
 internal sealed class ServiceFlags

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Specs;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// Converts flags to a service spec, without a connection to the cluster. The spec contains the names of secrets, configs and networks. The
@@ -37,7 +37,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
             "--name and --image are mandatory (for processes: --name, --runtime process and --command)");
         Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process needs --command");
         var spec = new ServiceSpec { Annotations = new Annotations(), Task = new TaskSpec() };
-        SetMode(spec);
+        new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), result.GetValue(flags.Replicas) ?? 1);
         if (process)
         {
             spec.Task.Generic = new GenericRuntimeSpec { Kind = RuntimeNames.Process };
@@ -60,22 +60,35 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         spec.Task ??= new TaskSpec();
         spec.Annotations.Name = result.GetValue(flags.Name) ?? spec.Annotations.Name;
         Labels(spec.Annotations);
-        flags.Placement.Apply(result, spec.Annotations);
+        flags.Placement.ApplyLabels(result, new ServiceBuilder(spec));
         if (result.GetValue(flags.StopDelay) is { } delay)
         {
             Cli.Require(delay >= TimeSpan.Zero && delay <= StopDelay.Max, "--stop-delay must be from 0s to 5m");
-            spec.Annotations.Labels[StopDelay.Label] = StopDelay.Format(delay);
+            new ServiceBuilder(spec).StopDelay(delay);
         }
 
-        flags.Start.Apply(result, spec.Annotations);
+        flags.Start.Apply(result, spec);
         flags.Versions.Apply(
             result, spec.Annotations, result.GetValue(flags.RemoveSecret) ?? [], result.GetValue(flags.RemoveConfig) ?? []);
-        Replicas(spec);
+        if (result.GetValue(flags.Replicas) is { } replicas)
+        {
+            Cli.Require(TrySetReplicas(spec, replicas), "--replicas can only be specified in --mode replicated or replicated-job");
+        }
+
         flags.Job.Apply(result, spec);
+        new WorkMapper(flags, result, RemovedIds).Apply(spec);
         Task(spec.Task);
         flags.Publish.Apply(result, spec);
         spec.Update = flags.Update.Apply(result, spec.Update);
         spec.Rollback = flags.Rollback.Apply(result, spec.Rollback);
+    }
+
+    /// <summary>Sets the number of replicas, or the number of tasks that a job must complete. Returns false for the global modes.</summary>
+    public static bool TrySetReplicas(ServiceSpec spec, ulong replicas)
+    {
+        spec.Replicated?.Replicas = replicas;
+        spec.ReplicatedJob?.TotalCompletions = replicas;
+        return spec.Replicated is not null || spec.ReplicatedJob is not null;
     }
 
     // Settings that SwarmKit does not have are labels, too. A user who replaces the labels does not mean them.
@@ -90,48 +103,8 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         }
     }
 
-    private void SetMode(ServiceSpec spec)
-    {
-        ulong replicas = result.GetValue(flags.Replicas) ?? 1;
-        switch (result.GetValue(flags.Mode))
-        {
-            case "global":
-                spec.Global = new GlobalService();
-                break;
-            case "replicated-job":
-                spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = replicas, TotalCompletions = replicas };
-                break;
-            case "global-job":
-                spec.GlobalJob = new GlobalJob();
-                break;
-            default:
-                spec.Replicated = new ReplicatedService { Replicas = replicas };
-                break;
-        }
-    }
-
-    private void Replicas(ServiceSpec spec)
-    {
-        if (result.GetValue(flags.Replicas) is not { } replicas)
-        {
-            return;
-        }
-
-        bool counted = spec.ModeCase is ServiceSpec.ModeOneofCase.Replicated or ServiceSpec.ModeOneofCase.ReplicatedJob;
-        Cli.Require(counted, "--replicas can only be specified in --mode replicated or replicated-job");
-        if (spec.Replicated is { } service)
-        {
-            service.Replicas = replicas;
-        }
-        else
-        {
-            spec.ReplicatedJob.TotalCompletions = replicas;
-        }
-    }
-
     private void Task(TaskSpec spec)
     {
-        new WorkMapper(flags, result, RemovedIds).Apply(spec);
         flags.Resources.Apply(result, spec);
         flags.Placement.Apply(result, spec);
         Restart(spec);
@@ -145,25 +118,15 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
 
     private void Restart(TaskSpec spec)
     {
-        string? condition = result.GetValue(flags.RestartCondition);
-        TimeSpan? delay = result.GetValue(flags.RestartDelay);
-        ulong? attempts = result.GetValue(flags.RestartMaxAttempts);
-        TimeSpan? window = result.GetValue(flags.RestartWindow);
-        if (condition is null && delay is null && attempts is null && window is null)
+        if (!Array.Exists<Option>([flags.RestartCondition, flags.RestartDelay, flags.RestartMaxAttempts, flags.RestartWindow], result.IsSet))
         {
             return;
         }
 
         RestartPolicy policy = spec.Restart ??= new RestartPolicy { Condition = Condition.Any };
-        policy.Condition = condition switch
-        {
-            "any" => Condition.Any,
-            "on-failure" => Condition.OnFailure,
-            "none" => Condition.None,
-            _ => policy.Condition,
-        };
-        policy.Delay = delay is { } between ? Duration.FromTimeSpan(between) : policy.Delay;
-        policy.MaxAttempts = attempts ?? policy.MaxAttempts;
-        policy.Window = window is { } within ? Duration.FromTimeSpan(within) : policy.Window;
+        policy.Condition = result.GetWord<Condition>(flags.RestartCondition) ?? policy.Condition;
+        policy.Delay = result.GetDuration(flags.RestartDelay) ?? policy.Delay;
+        policy.MaxAttempts = result.GetValue(flags.RestartMaxAttempts) ?? policy.MaxAttempts;
+        policy.Window = result.GetDuration(flags.RestartWindow) ?? policy.Window;
     }
 }

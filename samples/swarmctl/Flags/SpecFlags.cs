@@ -3,7 +3,7 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Converts flags to parts of a spec that several types of objects have.</summary>
 internal static class SpecFlags
@@ -46,5 +46,13 @@ internal static class SpecFlags
     {
         list.Clear();
         list.AddRange(values);
+    }
+
+    /// <summary>Removes the items with some keys, and adds copies of other items. An added item replaces the items with its key.</summary>
+    public static void Edit<T, TKey>(RepeatedField<T> list, IEnumerable<TKey>? removed, T[]? added, Func<T, TKey> keyOf)
+    {
+        HashSet<TKey> changed = [.. removed ?? [], .. (added ?? []).Select(keyOf)];
+        RepeatedField<T> copies = new RepeatedField<T> { added ?? [] }.Clone();
+        Replace(list, [.. list.Where(item => !changed.Contains(keyOf(item))), .. copies]);
     }
 }

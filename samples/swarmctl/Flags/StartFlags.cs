@@ -2,8 +2,9 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that say when tasks start: after other services, and after which delay.</summary>
 internal sealed class StartFlags
@@ -19,17 +20,17 @@ internal sealed class StartFlags
 
     /// <summary>Changes the labels of a service as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="annotations">The annotations of the service.</param>
+    /// <param name="spec">The spec of the service.</param>
     /// <exception cref="SwarmException">A value is invalid.</exception>
-    public void Apply(ParseResult result, Annotations annotations)
+    public void Apply(ParseResult result, ServiceSpec spec)
     {
         if (result.IsSet(_startAfter))
         {
             string[] services = result.GetValue(_startAfter) ?? [];
-            annotations.Labels.Remove(StartOrder.Label);
+            spec.Annotations.Labels.Remove(StartOrder.Label);
             if (services.Length > 0)
             {
-                annotations.Labels[StartOrder.Label] = StartOrder.Format(services);
+                new ServiceBuilder(spec).StartAfter(services);
             }
         }
 
@@ -38,12 +39,12 @@ internal sealed class StartFlags
             return;
         }
 
-        annotations.Labels.Remove(RestartBackoff.MaxDelayLabel);
+        spec.Annotations.Labels.Remove(RestartBackoff.MaxDelayLabel);
         if (max != TimeSpan.Zero)
         {
             bool valid = max >= TimeSpan.FromSeconds(1) && max <= RestartBackoff.LongestMaxDelay;
             Cli.Require(valid, "--restart-max-delay must be 0s, or from 1s to 24h");
-            annotations.Labels[RestartBackoff.MaxDelayLabel] = RestartBackoff.Format(max);
+            new ServiceBuilder(spec).GrowingRestartDelay(max);
         }
     }
 }

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Specs;
 using Option = System.CommandLine.Option;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that configure an update or a rollback.</summary>
 /// <param name="prefix">"update" or "rollback".</param>
@@ -26,7 +25,10 @@ internal sealed class UpdateFlags(string prefix)
         "ratio",
         SpecText.ParseRatio);
 
-    private readonly Option<string?> _onFailure = OnFailure(prefix);
+    // SwarmKit and Docker use different names for this flag.
+    private readonly Option<string?> _onFailure = Flag.OneOf(
+        $"--{prefix}-on-failure", $"Action if {WithArticle(prefix)} fails: pause (default), continue or rollback", "pause", "continue", "rollback")
+        .WithAlias($"--{prefix}-failure-action");
 
     private readonly Option<string?> _order = Flag.OneOf(
         $"--{prefix}-order", "Order of the old and the new task: stop-first (default) or start-first", "stop-first", "start-first");
@@ -40,48 +42,20 @@ internal sealed class UpdateFlags(string prefix)
     /// <returns>The new configuration; null if there was none and the user set no flag.</returns>
     public UpdateConfig? Apply(ParseResult result, UpdateConfig? current)
     {
-        ulong? parallelism = result.GetValue(_parallelism);
-        TimeSpan? delay = result.GetValue(_delay);
-        TimeSpan? monitor = result.GetValue(_monitor);
-        float? maxFailureRatio = result.GetValue(_maxFailureRatio);
-        string? onFailure = result.GetValue(_onFailure);
-        string? order = result.GetValue(_order);
         if (!All.Any(result.IsSet))
         {
             return current;
         }
 
         UpdateConfig config = current?.Clone() ?? new UpdateConfig { Parallelism = 1 };
-        config.Parallelism = parallelism ?? config.Parallelism;
-        config.Delay = delay is { } time ? Duration.FromTimeSpan(time) : config.Delay;
-        config.Monitor = monitor is { } monitored ? Duration.FromTimeSpan(monitored) : config.Monitor;
-        config.MaxFailureRatio = maxFailureRatio ?? config.MaxFailureRatio;
-        config.FailureAction = onFailure switch
-        {
-            "pause" => UpdateConfig.Types.FailureAction.Pause,
-            "continue" => UpdateConfig.Types.FailureAction.Continue,
-            "rollback" => UpdateConfig.Types.FailureAction.Rollback,
-            _ => config.FailureAction,
-        };
-        config.Order = order switch
-        {
-            "stop-first" => UpdateConfig.Types.UpdateOrder.StopFirst,
-            "start-first" => UpdateConfig.Types.UpdateOrder.StartFirst,
-            _ => config.Order,
-        };
+        config.Parallelism = result.GetValue(_parallelism) ?? config.Parallelism;
+        config.Delay = result.GetDuration(_delay) ?? config.Delay;
+        config.Monitor = result.GetDuration(_monitor) ?? config.Monitor;
+        config.MaxFailureRatio = result.GetValue(_maxFailureRatio) ?? config.MaxFailureRatio;
+        config.FailureAction = result.GetWord<UpdateConfig.Types.FailureAction>(_onFailure) ?? config.FailureAction;
+        config.Order = result.GetWord<UpdateConfig.Types.UpdateOrder>(_order) ?? config.Order;
         return config;
     }
 
     private static string WithArticle(string prefix) => prefix == "update" ? "an update" : $"a {prefix}";
-
-    // SwarmKit and Docker use different names for this flag.
-    private static Option<string?> OnFailure(string prefix)
-    {
-        Option<string?> option = Flag.OneOf(
-            $"--{prefix}-on-failure",
-            $"Action if {WithArticle(prefix)} fails: pause (default), continue or rollback",
-            "pause", "continue", "rollback");
-        option.Aliases.Add($"--{prefix}-failure-action");
-        return option;
-    }
 }

@@ -3,7 +3,7 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The flags that select the secrets and configs whose latest version a service follows.</summary>
 internal sealed class VersionFlags

@@ -7,16 +7,16 @@ using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The argument and the flags of <c>volume create</c>, with the names of Docker.</summary>
 internal sealed class VolumeCreateFlags
 {
     private readonly Argument<string> _name = new("name") { Description = "Name of the new volume" };
 
-    private readonly Option<string?> _driver = Flag.Text("--driver", "Name of the storage plugin (swarmd --volume-plugin)", "driver");
+    private readonly Option<string?> _driver = Flag.Text("--driver", "Name of the storage plugin (swarmd --volume-plugin)", "driver").WithAlias("-d");
 
-    private readonly Option<string[]> _options = Flag.Pairs("--opt", "Options of the storage plugin");
+    private readonly Option<string[]> _options = Flag.Pairs("--opt", "Options of the storage plugin").WithAlias("-o");
 
     private readonly Option<string?> _type = Flag.OneOf("--type", "File system or block device: mount (default) or block", "mount", "block");
 
@@ -42,16 +42,13 @@ internal sealed class VolumeCreateFlags
 
     private readonly Option<string[]> _secrets = Flag.Pairs("--secret", "Secrets for the storage plugin: KEY=SECRET");
 
-    private readonly Option<string?> _availability = VolumeAvailabilityFlag.Create();
+    private readonly Option<string?> _availability = CreateAvailability();
 
     private readonly Option<string[]> _labels = Flag.Pairs("--label", "Labels of the volume");
 
-    /// <summary>Creates the flags.</summary>
-    public VolumeCreateFlags()
-    {
-        _driver.Aliases.Add("-d");
-        _options.Aliases.Add("-o");
-    }
+    /// <summary>Creates the flag --availability, which 'volume update' has, too.</summary>
+    public static Option<string?> CreateAvailability() => Flag.OneOf(
+        "--availability", "active, pause (no new tasks) or drain (also stop the current tasks)", "active", "pause", "drain");
 
     /// <summary>Gets the argument and all flags.</summary>
     public IEnumerable<Symbol> All =>
@@ -73,7 +70,7 @@ internal sealed class VolumeCreateFlags
             Driver = new Driver { Name = run.Get(_driver) },
             Group = run.Get(_group) ?? "",
             AccessMode = ToAccessMode(run.Result),
-            Availability = VolumeAvailabilityFlag.Parse(run.Get(_availability)) ?? Availability.Active,
+            Availability = run.Result.GetWord<Availability>(_availability) ?? Availability.Active,
         };
         SpecFlags.ReplacePairs(spec.Annotations.Labels, run.Get(_labels) ?? []);
         SpecFlags.ReplacePairs(spec.Driver.Options, run.Get(_options) ?? []);
@@ -109,13 +106,7 @@ internal sealed class VolumeCreateFlags
         var access = new VolumeAccessMode
         {
             Scope = result.GetValue(_scope) == "multi" ? Scope.MultiNode : Scope.SingleNode,
-            Sharing = result.GetValue(_sharing) switch
-            {
-                "readonly" => Sharing.ReadOnly,
-                "onewriter" => Sharing.OneWriter,
-                "all" => Sharing.All,
-                _ => Sharing.None,
-            },
+            Sharing = result.GetWord<Sharing>(_sharing) ?? Sharing.None,
         };
         if (result.GetValue(_type) == "block")
         {

@@ -4,11 +4,10 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Output;
 using Swarm.Specs;
 using Option = System.CommandLine.Option;
 
-namespace Swarm.Samples.Swarmctl.Flags;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Converts flags to the container or the process of a task.</summary>
 /// <param name="flags">The flags.</param>
@@ -17,12 +16,13 @@ namespace Swarm.Samples.Swarmctl.Flags;
 internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOnlySet<string> removedIds)
 {
     /// <summary>Changes a task spec as the flags say.</summary>
-    /// <param name="spec">The spec. Its runtime must be set.</param>
-    public void Apply(TaskSpec spec)
+    /// <param name="service">The spec. Its runtime must be set.</param>
+    public void Apply(ServiceSpec service)
     {
+        TaskSpec spec = service.Task;
         if (spec.Container is { } container)
         {
-            Container(container);
+            new ServiceBuilder(service).Container(builder => Container(container, builder));
             SetSecretsAndConfigs(container);
             return;
         }
@@ -53,12 +53,11 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         process.Dir = result.GetValue(flags.Dir) ?? process.Dir;
         process.User = result.GetValue(flags.User) ?? process.User;
         process.StopSignal = result.GetValue(flags.StopSignal) ?? process.StopSignal;
-        process.StopGracePeriod =
-            result.GetValue(flags.StopGracePeriod) is { } grace ? Duration.FromTimeSpan(grace) : process.StopGracePeriod;
+        process.StopGracePeriod = result.GetDuration(flags.StopGracePeriod) ?? process.StopGracePeriod;
         process.RunningWhenListening = result.GetValue(flags.RunningWhenListening) ?? process.RunningWhenListening;
     }
 
-    private void Container(ContainerSpec container)
+    private void Container(ContainerSpec container, ContainerBuilder builder)
     {
         Cli.Require(
             !result.IsSet(flags.RunningWhenListening),
@@ -71,8 +70,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         container.Dir = result.GetValue(flags.Dir) ?? container.Dir;
         container.User = result.GetValue(flags.User) ?? container.User;
         container.StopSignal = result.GetValue(flags.StopSignal) ?? container.StopSignal;
-        container.StopGracePeriod =
-            result.GetValue(flags.StopGracePeriod) is { } grace ? Duration.FromTimeSpan(grace) : container.StopGracePeriod;
+        container.StopGracePeriod = result.GetDuration(flags.StopGracePeriod) ?? container.StopGracePeriod;
         container.Init = result.GetValue(flags.Init) ?? container.Init;
         container.Tty = result.GetValue(flags.Tty) ?? container.Tty;
         container.OpenStdin = result.GetValue(flags.OpenStdin) ?? container.OpenStdin;
@@ -82,17 +80,8 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         ReplaceIfSet(container.Args, flags.Args);
         flags.Env.Apply(result, container.Env);
         SetLimits(container);
-        foreach (string capability in result.GetValue(flags.AddCapability) ?? [])
-        {
-            container.CapabilityDrop.Remove(capability);
-            AddOnce(container.CapabilityAdd, capability);
-        }
-
-        foreach (string capability in result.GetValue(flags.RemoveCapability) ?? [])
-        {
-            container.CapabilityAdd.Remove(capability);
-            AddOnce(container.CapabilityDrop, capability);
-        }
+        Array.ForEach(result.GetValue(flags.AddCapability) ?? [], name => builder.AddCapability(name));
+        Array.ForEach(result.GetValue(flags.RemoveCapability) ?? [], name => builder.DropCapability(name));
 
         SetMounts(container);
         flags.Container.Apply(result, container);
@@ -105,13 +94,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
             SpecFlags.Replace(container.Ulimits, result.GetValue(flags.Ulimit)!.Select(static u => u.Clone()));
         }
 
-        ContainerSpec.Types.Ulimit[] added = result.GetValue(flags.AddUlimit) ?? [];
-        HashSet<string> changed = [.. result.GetValue(flags.RemoveUlimit) ?? [], .. added.Select(static u => u.Name)];
-        if (changed.Count > 0)
-        {
-            SpecFlags.Replace(
-                container.Ulimits, [.. container.Ulimits.Where(u => !changed.Contains(u.Name)), .. added.Select(static u => u.Clone())]);
-        }
+        SpecFlags.Edit(container.Ulimits, result.GetValue(flags.RemoveUlimit), result.GetValue(flags.AddUlimit), static u => u.Name);
     }
 
     // A new mount replaces an existing mount with the same target.
@@ -123,9 +106,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
             .. result.GetValue(flags.Npipe) ?? [], .. result.GetValue(flags.Tmpfs) ?? [],
             .. result.GetValue(flags.Mount) ?? [],
         ];
-        string[] removed = result.GetValue(flags.Container.RemoveMount) ?? [];
-        Mount[] kept = [.. container.Mounts.Where(m => !removed.Contains(m.Target) && !mounts.Any(n => n.Target == m.Target))];
-        SpecFlags.Replace(container.Mounts, [.. kept, .. mounts.Select(static m => m.Clone())]);
+        SpecFlags.Edit(container.Mounts, result.GetValue(flags.Container.RemoveMount), mounts, static m => m.Target);
     }
 
     private void SetSecretsAndConfigs(ContainerSpec container)
@@ -177,14 +158,6 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
 
     private IEnumerable<FileReference> Files(Option<FileReference[]> first, Option<FileReference[]> second) =>
         (result.GetValue(first) ?? []).Concat(result.GetValue(second) ?? []);
-
-    private static void AddOnce(ICollection<string> list, string value)
-    {
-        if (!list.Contains(value))
-        {
-            list.Add(value);
-        }
-    }
 
     private void ReplaceIfSet(Google.Protobuf.Collections.RepeatedField<string> list, Option<string[]> option)
     {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c>: names in one column, then values after colons. A separate line ends the column, and a new column
 /// follows.</summary>

@@ -2,7 +2,7 @@
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Formats times and sizes for people.</summary>
 internal static class Human

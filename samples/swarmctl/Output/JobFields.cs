@@ -4,7 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using GoDuration = Swarm.Specs.GoDuration;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for the run and the schedule of a job.</summary>
 internal static class JobFields

@@ -4,7 +4,7 @@ using Google.Protobuf.Reflection;
 using Swarm.Api.Ext;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Writes objects as JSON, in the format that Protocol Buffers defines.</summary>
 internal static class Json

@@ -7,7 +7,7 @@ using Swarm.Client;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Finds the names of services, nodes and networks by their ids.</summary>
 /// <param name="services">The services by id.</param>

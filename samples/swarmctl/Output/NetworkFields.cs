@@ -5,7 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for a network.</summary>
 internal static class NetworkFields

@@ -7,7 +7,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The objects that use a network.</summary>
 /// <param name="Services">The names of the services.</param>

@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for a node.</summary>
 internal static class NodeFields

@@ -4,7 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Selects nodes for a command, and prints the errors of single nodes. The other nodes continue.</summary>
 internal sealed class NodeImageResults

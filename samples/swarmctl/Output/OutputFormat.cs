@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Samples.Swarmctl.Output.Templates;
-
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The value of <c>--format</c> or <c>--output</c>. Immutable.</summary>
 /// <param name="IsJson">True for JSON.</param>

@@ -5,7 +5,7 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for updates, rollbacks, restarts and health checks. Only existing settings are shown.</summary>
 internal static class PolicyFields

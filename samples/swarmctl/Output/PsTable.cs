@@ -3,7 +3,7 @@ using Swarm.Client;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The table of <c>service ps</c> and <c>node ps</c>, with the columns of <c>docker service ps</c>.</summary>
 internal static class PsTable

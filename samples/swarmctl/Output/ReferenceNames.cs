@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Finds the names of the secrets, configs and volumes of processes. The specs of processes contain only their ids.</summary>
 internal static class ReferenceNames

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Shows on a terminal how much data was sent. Elsewhere, it prints nothing.</summary>
 /// <param name="cli">The environment of the run.</param>

@@ -9,7 +9,7 @@ using GoDuration = Swarm.Specs.GoDuration;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for a service.</summary>
 internal static class ServiceFields

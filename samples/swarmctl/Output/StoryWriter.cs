@@ -3,7 +3,7 @@ using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Client;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>service why</c> and <c>task why</c>.</summary>
 /// <param name="output">The writer.</param>

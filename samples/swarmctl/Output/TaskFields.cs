@@ -4,7 +4,7 @@ using Swarm.Api;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for a task.</summary>
 internal static class TaskFields

@@ -5,7 +5,7 @@ using Swarm.Client;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The two tables of tasks. They have a column for errors only if at least one task has an error.</summary>
 internal static class TaskTables

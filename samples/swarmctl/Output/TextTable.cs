@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Swarm.Samples.Swarmctl.Output.Templates;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>A plain text table with headings. Each column is as wide as its widest cell, plus a gap.</summary>
 /// <param name="gap">The number of spaces between columns.</param>

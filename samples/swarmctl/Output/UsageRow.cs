@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The use of processors and memory by a task, a service or a node.</summary>
 /// <param name="Id">The id of the object.</param>

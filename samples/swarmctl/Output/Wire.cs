@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Formats enum values as in the API.</summary>
 internal static class Wire

@@ -5,7 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Output;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The output of <c>inspect</c> for a task spec. The caller adds the heading.</summary>
 internal static class WorkFields

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 
-namespace Swarm.Samples.Swarmctl.Terminals;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The pipe that is the standard output of a command such as <c>swarmctl events | head -n 1</c>.</summary>
 internal static partial class OutputPipe

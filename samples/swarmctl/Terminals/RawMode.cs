@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.InteropServices;
 
-namespace Swarm.Samples.Swarmctl.Terminals;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// The mode in which a terminal passes on each key immediately, also Ctrl-C, and shows nothing itself. The terminal of the program in the

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Win32.SafeHandles;
 
-namespace Swarm.Samples.Swarmctl.Terminals;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The standard input and outputs as bytes, for programs in tasks.</summary>
 /// <param name="Input">The standard input. If it is a terminal, each read returns as soon as there are some bytes.</param>

@@ -9,7 +9,6 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Samples.Swarmctl;
-using Swarm.Samples.Swarmctl.Terminals;
 using Swarm.Security;
 using Swarm.Store;
 

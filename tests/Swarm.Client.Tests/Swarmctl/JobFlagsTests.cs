@@ -3,7 +3,6 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Samples.Swarmctl;
-using Swarm.Samples.Swarmctl.Flags;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

@@ -4,8 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
+using Swarm.Samples.Swarmctl;
 using static Swarm.Client.Tests.Swarmctl.TypedServices;
 
 namespace Swarm.Client.Tests.Swarmctl;

@@ -4,8 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Flags;
-using Swarm.Samples.Swarmctl.Output;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

@@ -31,6 +31,16 @@ public class ContainerPlannerTests
             plan.Create.Labels.Select(static label => $"{label.Key}={label.Value}"));
     }
 
+    [Theory]
+    [InlineData("", "contains no image")]
+    [InlineData("a@md5:0123456789abcdef0123456789abcdef", "not a valid digest")]
+    public void Plan_BadImage_IsFatal(string image, string why)
+    {
+        var error = Assert.Throws<TaskControllerException>(() => Tasks.Plan(Tasks.Of(s => s.Image = image)));
+        Assert.Equal(TaskControllerErrorKind.Fatal, error.Kind);
+        Assert.Contains(why, error.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Plan_Process_IsAsSpecified()
     {

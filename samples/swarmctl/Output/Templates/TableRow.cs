@@ -2,7 +2,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 
-namespace Swarm.Samples.Swarmctl.Output.Templates;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>A row of a table, as the data of a template. Templates can also use the fields of the object behind the row.</summary>
 /// <param name="headings">The headings of the table.</param>

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl.Output.Templates;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
 /// A text with fields of an object, in the template language of Go that <c>docker --format</c> uses: <c>{{.Name}}</c>. Supports fields,

@@ -2,7 +2,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Swarm.Samples.Swarmctl.Output.Templates;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The expression between {{ and }}: a field, a function with arguments, or a pipeline of them. Immutable.</summary>
 internal sealed partial class TemplateExpression

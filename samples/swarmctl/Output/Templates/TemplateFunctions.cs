@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections;
 
-namespace Swarm.Samples.Swarmctl.Output.Templates;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The functions of templates, with the names that <c>docker --format</c> and Go use.</summary>
 internal static class TemplateFunctions

@@ -10,7 +10,7 @@ using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Specs;
 
-namespace Swarm.Samples.Swarmctl.Output.Templates;
+namespace Swarm.Samples.Swarmctl;
 
 /// <summary>Reads and formats the values that templates use: messages, rows of tables, lists, maps and simple values.</summary>
 internal static class TemplateValues

@@ -36,12 +36,7 @@ internal static class ContainerConverter
             ReadOnly = service.Flag("read_only"),
             StopSignal = service.Text("stop_signal"),
             StopGracePeriod = DeployConverter.GetTime(service, "stop_grace_period"),
-            Isolation = service.Text("isolation") switch
-            {
-                "process" => Isolation.Process,
-                "hyperv" => Isolation.Hyperv,
-                _ => Isolation.Default,
-            },
+            Isolation = service.Word("isolation", Isolation.Default),
             Hosts = { service.Texts("extra_hosts").Select(ConvertHost) },
             DnsConfig = ConvertDns(service),
             Healthcheck = service.Map("healthcheck") is { } check ? ConvertHealth(check) : null,

@@ -40,25 +40,13 @@ internal static class DeployConverter
     private static void SetMode(ComposeMap deploy, ServiceSpec spec)
     {
         string mode = deploy.Text("mode");
-        ComposeNode? given = deploy.Find("replicas");
         ulong replicas = deploy.Parse("replicas", ComposeText.ParseNumber, 1UL);
-        switch (mode)
+        if (mode is "global" or "global-job" && deploy.Find("replicas") is { } given)
         {
-            case "global" or "global-job" when given is not null:
-                throw given.Reject($"the mode {mode} has one task on each node: remove this key, or use another mode");
-            case "global":
-                spec.Global = new GlobalService();
-                break;
-            case "global-job":
-                spec.GlobalJob = new GlobalJob();
-                break;
-            case "replicated-job":
-                spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = replicas, TotalCompletions = replicas };
-                break;
-            default:
-                spec.Replicated = new ReplicatedService { Replicas = replicas };
-                break;
+            throw given.Reject($"the mode {mode} has one task on each node: remove this key, or use another mode");
         }
+
+        new ServiceBuilder(spec).Mode(mode, replicas);
     }
 
     private static UpdateConfig? ConvertUpdate(ComposeMap? config)
@@ -77,24 +65,14 @@ internal static class DeployConverter
             // As in Docker, 0 means the default time.
             Monitor = monitor == TimeSpan.Zero ? null : Duration.FromTimeSpan(monitor),
             MaxFailureRatio = config.Parse("max_failure_ratio", SpecText.ParseRatio, 0F),
-            FailureAction = config.Text("failure_action") switch
-            {
-                "continue" => FailureAction.Continue,
-                "rollback" => FailureAction.Rollback,
-                _ => FailureAction.Pause,
-            },
-            Order = config.Text("order") == "start-first" ? UpdateOrder.StartFirst : UpdateOrder.StopFirst,
+            FailureAction = config.Word("failure_action", FailureAction.Pause),
+            Order = config.Word("order", UpdateOrder.StopFirst),
         };
     }
 
     private static RestartPolicy ConvertRestart(ComposeMap policy) => new()
     {
-        Condition = policy.Text("condition") switch
-        {
-            "none" => Condition.None,
-            "on-failure" => Condition.OnFailure,
-            _ => Condition.Any,
-        },
+        Condition = policy.Word("condition", Condition.Any),
         Delay = GetTime(policy, "delay"),
         MaxAttempts = policy.Parse("max_attempts", ComposeText.ParseNumber, 0UL),
         Window = GetTime(policy, "window"),

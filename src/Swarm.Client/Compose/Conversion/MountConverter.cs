@@ -37,8 +37,7 @@ internal static class MountConverter
             Source = mount.Text("source"),
             Target = mount.Text("target"),
             Readonly = mount.Flag("read_only"),
-            Consistency = mount.Text("consistency") is { Length: > 0 } consistency
-                ? Enum.Parse<Mount.Types.Consistency>(consistency, ignoreCase: true) : Mount.Types.Consistency.Default,
+            Consistency = mount.Word("consistency", Mount.Types.Consistency.Default),
         };
         if (type == MountType.Bind && converted.Source == EngineSocket)
         {

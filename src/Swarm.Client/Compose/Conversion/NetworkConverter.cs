@@ -1,6 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Net;
-using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Specs;
@@ -83,8 +81,11 @@ internal static class NetworkConverter
         {
             string name = ipam.Text("driver") is { Length: > 0 } given ? given : NetworkObjects.DefaultAddressDriver;
             spec.Ipam = new IPAMOptions { Driver = new Driver { Name = name } };
-            spec.Ipam.Configs.AddRange(ipam.List("config").Cast<ComposeMap>().Select(ConvertSubnet));
-            spec.Ipv6Enabled |= spec.Ipam.Configs.Any(static c => c.Family == IPAMConfig.Types.AddressFamily.Ipv6);
+            foreach (ComposeMap config in ipam.List("config").Cast<ComposeMap>())
+            {
+                new NetworkBuilder(spec).Subnet(config.Text("subnet"), config.Text("gateway"), config.Text("ip_range"));
+                StackNames.AddAll(spec.Ipam.Configs[^1].Reserved, config.Map("aux_addresses"));
+            }
         }
 
         StackConverter.Check(network.At, () => SpecValidator.Validate(spec));
@@ -96,20 +97,5 @@ internal static class NetworkConverter
         }
 
         return spec;
-    }
-
-    private static IPAMConfig ConvertSubnet(ComposeMap config)
-    {
-        bool isIpv6 = IPNetwork.TryParse(config.Text("subnet"), out IPNetwork subnet)
-            && subnet.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6;
-        var converted = new IPAMConfig
-        {
-            Family = isIpv6 ? IPAMConfig.Types.AddressFamily.Ipv6 : IPAMConfig.Types.AddressFamily.Ipv4,
-            Subnet = config.Text("subnet"),
-            Range = config.Text("ip_range"),
-            Gateway = config.Text("gateway"),
-        };
-        StackNames.AddAll(converted.Reserved, config.Map("aux_addresses"));
-        return converted;
     }
 }

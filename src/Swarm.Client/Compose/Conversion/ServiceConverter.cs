@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using System.Net;
 using Swarm.Api;
 using Swarm.Core;
@@ -24,10 +23,7 @@ internal static class ServiceConverter
         {
             Annotations = names.Annotate(names.Scope(entry.Key), deploy.Map("labels")),
             Task = new TaskSpec(),
-            Endpoint = new EndpointSpec
-            {
-                Mode = deploy.Text("endpoint_mode") == "dnsrr" ? EndpointSpec.Types.ResolutionMode.Dnsrr : EndpointSpec.Types.ResolutionMode.Vip,
-            },
+            Endpoint = new EndpointSpec { Mode = deploy.Word("endpoint_mode", EndpointSpec.Types.ResolutionMode.Vip) },
         };
         DeployConverter.Apply(service, deploy, spec);
         NetworkConverter.Join(entry.Key, service, spec.Task, names);
@@ -79,8 +75,8 @@ internal static class ServiceConverter
         var config = new PortConfig
         {
             Name = port.Text("name"),
-            TargetPort = port.Parse("target", ParsePort, 0U),
-            PublishedPort = port.Parse("published", ParsePort, 0U),
+            TargetPort = port.Parse("target", PortText.ReadNumber, 0U),
+            PublishedPort = port.Parse("published", PortText.ReadNumber, 0U),
             Protocol = port.Text("protocol") switch
             {
                 "udp" => PortConfig.Types.Protocol.Udp,
@@ -92,7 +88,4 @@ internal static class ServiceConverter
         IPAddress? address = port.Parse<IPAddress?>("host_ip", NetworkText.ParseAddress, null);
         return new PortPublication(config, new PublishOptions(HostAddress: address));
     }
-
-    private static uint ParsePort(string text) => ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port)
-        ? port : throw TextRules.PortNumber.Rejection(text);
 }

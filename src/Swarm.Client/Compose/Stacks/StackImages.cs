@@ -56,7 +56,7 @@ internal sealed class StackImages(StackDeployOptions options)
             options.WithRegistryCredentials ? await DockerCredentials.FindAsync(image, cancellationToken: cancellationToken) : null;
         if (credentials is not null)
         {
-            spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = credentials.Encode() };
+            new ServiceBuilder(spec).Container(container => container.Registry(credentials));
         }
 
         if (options.Images is { } resolver && (options.ResolveUnchangedImages || !IsDeployed(image, stored)))

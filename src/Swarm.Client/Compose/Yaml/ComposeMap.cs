@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Specs;
+
 namespace Swarm.Compose;
 
 /// <summary>A mapping from keys to values, in the order of the file. Immutable.</summary>
@@ -39,6 +41,10 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     /// <param name="key">The key.</param>
     /// <returns>False if there is none.</returns>
     public bool Flag(string key) => Parse(key, ComposeText.ParseFlag, false);
+
+    /// <summary>Gets the value with the name of a word. The shape of the key has checked the word.</summary>
+    public T Word<T>(string key, T otherwise)
+        where T : struct, Enum => SpecText.ParseWord<T>(Text(key)) ?? otherwise;
 
     /// <summary>Gets a value that has a format.</summary>
     /// <typeparam name="T">The type of the value.</typeparam>

@@ -16,7 +16,9 @@ public sealed partial class ServiceBuilder
 {
     private readonly ServiceSpec _spec;
 
-    internal ServiceBuilder(ServiceSpec spec) => _spec = spec;
+    /// <summary>Creates a builder that changes a spec in place. <see cref="Service.From"/> changes a copy instead.</summary>
+    /// <param name="spec">The spec.</param>
+    public ServiceBuilder(ServiceSpec spec) => _spec = spec ?? throw new ArgumentNullException(nameof(spec));
 
     private TaskSpec TaskSpec => _spec.Task ??= new TaskSpec();
 
@@ -45,6 +47,20 @@ public sealed partial class ServiceBuilder
         change(_spec);
         return this;
     }
+
+    /// <summary>Sets the mode by its name in Docker's flags and in Compose files.</summary>
+    /// <param name="mode">replicated, global, replicated-job or global-job. Null and an empty text mean replicated.</param>
+    /// <param name="replicas">The number of tasks. All tasks of a job can run at the same time. The global modes ignore this number.</param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentException">The mode has another name.</exception>
+    public ServiceBuilder Mode(string? mode, ulong replicas = 1) => Change(mode switch
+    {
+        null or "" or "replicated" => spec => spec.Replicated = new ReplicatedService { Replicas = replicas },
+        "global" => static spec => spec.Global = new GlobalService(),
+        "replicated-job" => spec => spec.ReplicatedJob = new ReplicatedJob { MaxConcurrent = replicas, TotalCompletions = replicas },
+        "global-job" => static spec => spec.GlobalJob = new GlobalJob(),
+        _ => throw new ArgumentException($"'{mode}' is not a mode of services.", nameof(mode)),
+    });
 
     /// <summary>Sets the number of tasks of a replicated service.</summary>
     /// <param name="replicas">The number. Must not be negative.</param>

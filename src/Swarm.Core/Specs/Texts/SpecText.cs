@@ -64,6 +64,15 @@ public static class SpecText
         return ratio;
     }
 
+    /// <summary>Converts a word of Docker's flags and of Compose files, such as <c>on-failure</c>, to the value with this name.</summary>
+    /// <typeparam name="T">The type of the value.</typeparam>
+    /// <param name="word">The word. The caller has checked it.</param>
+    /// <returns>The value. Null if the word is null or empty.</returns>
+    /// <exception cref="ArgumentException">No value has this name.</exception>
+    public static T? ParseWord<T>(string? word)
+        where T : struct, Enum =>
+        string.IsNullOrEmpty(word) ? null : Enum.Parse<T>(word.Replace("-", "", StringComparison.Ordinal), ignoreCase: true);
+
     /// <summary>Splits comma-separated fields. Quotes protect a comma inside a field.</summary>
     /// <param name="text">The fields.</param>
     /// <returns>The separate fields.</returns>
