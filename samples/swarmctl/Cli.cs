@@ -23,6 +23,12 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
     // Commands that only show something. They also work while the managers have no leader.
     private static readonly string[] Shows = ["ls", "inspect", "ps", "why", "history", "services"];
 
+    // Other names of commands, as in docker. Only stacks have commands with the names deploy and rm.
+    private static readonly Dictionary<string, string[]> Aliases = new(StringComparer.Ordinal)
+    {
+        ["ls"] = ["list"], ["remove"] = ["rm"], ["rm"] = ["remove", "down"], ["deploy"] = ["up"],
+    };
+
     private const string DefaultSocket = "/var/run/swarmd.sock";
 
     /// <summary>Gets the writer for results.</summary>
@@ -113,6 +119,7 @@ internal sealed class Cli(TextWriter output, TextWriter error, TimeProvider time
         string name, string description, IEnumerable<Symbol> symbols, Func<Invocation, Task<int>> run)
     {
         var command = new Command(name, description);
+        Array.ForEach(Aliases.GetValueOrDefault(name, []), command.Aliases.Add);
         foreach (Symbol symbol in symbols)
         {
             if (symbol is Argument argument)

@@ -93,15 +93,14 @@ internal sealed class FilterFlag
     /// <summary>Checks whether an object matches all filters of the user.</summary>
     /// <param name="run">The run of the command.</param>
     /// <param name="o">The object.</param>
-    /// <param name="labels">Its labels. Null for none.</param>
     /// <param name="matches">Checks a filter for one of the other keys. Default: null, which means that there are none.</param>
     /// <returns>True if the object matches.</returns>
-    public bool Matches(Invocation run, IStoreObject o, IDictionary<string, string>? labels, Func<string, string, bool>? matches = null) =>
+    public bool Matches(Invocation run, IStoreObject o, Func<string, string, bool>? matches = null) =>
         Matches(run, (key, value) => key switch
         {
             "id" => o.Id.StartsWith(value, StringComparison.Ordinal),
             "name" => ObjectNaming.GetName(o).StartsWith(value, StringComparison.Ordinal),
-            Label => HasLabel(labels, value),
+            Label => HasLabel(o.GetAnnotations()?.Labels, value),
             _ => matches?.Invoke(key, value) == true,
         });
 

@@ -75,12 +75,9 @@ internal static class BackupCommands
         fields.AddIfSet("By", backup.Program);
         fields.Add("Encrypted", backup.IsEncrypted ? "yes" : "no");
         fields.Add("Size", Human.Bytes(backup.Bytes));
-        fields.Add("Objects", backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Number(c.Value, c.Key))));
+        fields.Add("Objects", backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key))));
         fields.WriteTo(run.Output);
     }
-
-    private static string Number(int number, string noun) =>
-        number.ToString(CultureInfo.InvariantCulture) + " " + noun + (number == 1 ? "" : "s");
 
     // A restore does not create nodes. The user needs this table to set the labels again that placement constraints use.
     private static void PrintNodes(Invocation run, BackupSummary backup)

@@ -23,8 +23,7 @@ internal static class ClientCommands
         Argument<string> name = new("client name") { Description = "Name of the new client, for example alice" };
         Option<bool> readOnly = new("--read-only") { Description = "Do not allow the client to change anything" };
         Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity of the client, for example 30d or 12h (default: 90d)");
-        Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path");
-        output.Aliases.Add("-o");
+        Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path").WithAlias("-o");
         const string Description = "Create a client and write its certificate and key to a file";
         return cli.CreateCommand("create", Description, [name, readOnly, expires, output], async run =>
         {
@@ -49,23 +48,17 @@ internal static class ClientCommands
     private static Command List(Cli cli)
     {
         var flags = new ListFlags();
-        Command command = cli.CreateCommand("ls", "List clients", flags.Symbols, async run =>
+        return cli.CreateCommand("ls", "List clients", flags.Symbols, async run =>
         {
             ClientInfo[] clients = Names.Sort(await run.Client.Clients.ListAsync(run.Cancellation), static c => c.Name);
-            run.PrintList(flags, clients, static c => c.Id, () =>
-            {
-                var table = new TextTable(TextTable.ListGap, "ID", "Name", "Access", "Created", "Expires");
-                foreach (ClientInfo client in clients)
-                {
-                    string access = client.ReadOnly ? "read-only" : "full";
-                    table.Add(client.Id, client.Name, access, Human.Ago(client.CreatedAt, run.Now), Remaining(client.ExpiresAt, run.Now));
-                }
-
-                return table;
-            });
+            run.PrintList(flags, clients, static c => c.Id, () => TextTable.Of(
+                clients,
+                ("ID", static c => c.Id),
+                ("Name", static c => c.Name),
+                ("Access", static c => c.ReadOnly ? "read-only" : "full"),
+                ("Created", c => Human.Ago(c.CreatedAt, run.Now)),
+                ("Expires", c => Remaining(c.ExpiresAt, run.Now))));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command Revoke(Cli cli)

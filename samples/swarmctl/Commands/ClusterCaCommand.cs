@@ -102,7 +102,7 @@ internal static class ClusterCaCommand
         string last = "";
         return run.Client.Clusters.WaitForRootAsync(
             id,
-            new Reporter(progress =>
+            new Reporter<RootRotationProgress>(progress =>
             {
                 // The standard output contains only the certificate.
                 string line = Format(progress);
@@ -124,10 +124,4 @@ internal static class ClusterCaCommand
     }
 
     private static ByteString Read(string? path) => path is null ? ByteString.Empty : ByteString.CopyFrom(File.ReadAllBytes(path));
-
-    // Progress<T> of .NET reports on other threads, so the order can change.
-    private sealed class Reporter(Action<RootRotationProgress> report) : IProgress<RootRotationProgress>
-    {
-        public void Report(RootRotationProgress value) => report(value);
-    }
 }

@@ -110,22 +110,11 @@ internal static class ClusterCommands
     private static Command List(Cli cli)
     {
         var flags = new ListFlags();
-        Command command = cli.CreateCommand("ls", "List clusters", flags.Symbols, async run =>
+        return cli.CreateCommand("ls", "List clusters", flags.Symbols, async run =>
         {
             IReadOnlyList<Cluster> clusters = await run.Client.Clusters.ListAsync(cancellationToken: run.Cancellation);
-            run.PrintList(flags, clusters, static c => c.Id, () =>
-            {
-                var table = new TextTable(TextTable.ListGap, "ID", "Name");
-                foreach (Cluster cluster in clusters)
-                {
-                    table.Add(cluster.Id, cluster.Spec?.Annotations?.Name ?? "");
-                }
-
-                return table;
-            });
+            run.PrintList(flags, clusters, static c => c.Id, () => TextTable.Of(clusters, ("ID", static c => c.Id), ("Name", static c => c.Name)));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command UnlockKey(Cli cli)

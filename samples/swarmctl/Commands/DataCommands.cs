@@ -4,102 +4,93 @@ using System.Globalization;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>The common parts of the commands for secrets and configs.</summary>
-internal static class DataCommands
+/// <summary>The commands of <c>swarmctl secret</c> and <c>swarmctl config</c>.</summary>
+internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, ResourceType type, string maxSize)
+    where T : class, IStoreObject
+    where TSpec : IDeepCloneable<TSpec>
+    where TFilters : class, IDeepCloneable<TFilters>, new()
 {
-    /// <summary>Creates the argument for the id or name of an object.</summary>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <returns>The argument.</returns>
-    public static Argument<string> Id(string kind) =>
-        new($"{kind} ID or name") { Description = $"ID or name of the {kind}. The first 4 characters of the ID are enough" };
+    private const string ArgumentSuffix = "ID or name";
 
-    /// <summary>Creates the argument for the ids or names of objects.</summary>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <returns>The argument.</returns>
-    public static Argument<string[]> Ids(string kind) => new($"{kind} ID or name")
+    /// <summary>The flags that only this kind has in the command <c>create</c>.</summary>
+    protected virtual Option[] CreateFlags => [];
+
+    /// <summary>The columns that only this kind has in the command <c>ls</c>.</summary>
+    protected virtual (string Heading, Func<T, string> Cell)[] Columns => [];
+
+    public Command Build() => Cli.CreateGroup(kind, $"{type} management", Create(), Inspect(), List(), Remove(), Update(), Versions());
+
+    protected abstract DataOperations<T, TSpec, TFilters> Operations(Invocation run);
+
+    protected abstract Task<TSpec> CreateSpecAsync(Invocation run, Annotations annotations, Driver? templating, DataFile file);
+
+    /// <summary>Gets the ids of the objects that a container uses.</summary>
+    protected abstract IEnumerable<string> GetIds(ContainerSpec container);
+
+    /// <summary>Completes and writes the text of <c>inspect</c>. The fields already contain the id, the name and the labels.</summary>
+    protected abstract void Print(TextWriter output, FieldList fields, T data);
+
+    private Command Create()
     {
-        Description = $"IDs or names of {kind}s. The first 4 characters of an ID are enough", Arity = ArgumentArity.OneOrMore,
-    };
+        Argument<string> name = new($"{kind} name") { Description = $"Name of the new {kind}" };
+        var file = new DataFile($"File with the data, at most {maxSize}");
+        Option<string[]> label = Flag.Pairs("--label", $"Labels of the {kind}").WithAlias("-l");
+        Option<string?> template = Flag.OneOf(
+            "--template-driver",
+            $"golang: the {kind} is a template, and each task gets its own values, such as {{{{.Task.Slot}}}}",
+            PayloadTemplate.Language);
+        return cli.CreateCommand("create", $"Create a {kind}", [name, .. file.Symbols, label, .. CreateFlags, template], async run =>
+        {
+            var annotations = new Annotations { Name = run.Get(name) };
+            SpecFlags.ReplacePairs(annotations.Labels, run.Get(label) ?? []);
+            TSpec spec = await CreateSpecAsync(run, annotations, run.Get(template) is { } language ? new Driver { Name = language } : null, file);
+            run.Output.WriteLine((await Operations(run).CreateAsync(spec, run.Cancellation)).Id);
+        });
+    }
 
-    /// <summary>Creates the flag that makes the data a template.</summary>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <returns>The flag.</returns>
-    public static Option<string?> CreateTemplateFlag(string kind) => Flag.OneOf(
-        "--template-driver", $"golang: the {kind} is a template, and each task gets its own values, such as {{{{.Task.Slot}}}}", PayloadTemplate.Language);
+    private Command Inspect()
+    {
+        Argument<string[]> ids = ObjectArguments.Ids(kind, ArgumentSuffix);
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", $"Inspect {kind}s", [ids, .. format.Symbols], run =>
+            format.PrintEachAsync(run, ids, id => Operations(run).ResolveAsync(id, run.Cancellation), data =>
+            {
+                var fields = new FieldList();
+                fields.Add("ID", data.Id);
+                fields.Add("Name", data.Name);
+                fields.AddLabels("Labels", "  ", data.GetAnnotations()?.Labels);
+                Print(run.Output, fields, data);
+                return Task.CompletedTask;
+            }));
+    }
 
-    /// <summary>Creates the setting for <see cref="CreateTemplateFlag"/>.</summary>
-    /// <param name="language">The value of the flag; null if the flag is missing.</param>
-    /// <returns>The setting; null for data that is not a template.</returns>
-    public static Driver? CreateTemplating(string? language) => language is null ? null : new Driver { Name = language };
-
-    /// <summary>Creates an <c>ls</c> command.</summary>
-    /// <param name="cli">The environment of the run.</param>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <param name="columns">The headings of the table.</param>
-    /// <param name="list">Reads all objects.</param>
-    /// <param name="labels">Gets the labels of an object.</param>
-    /// <param name="row">Gets the cells of one object.</param>
-    /// <returns>The command.</returns>
-    public static Command List<T>(
-        Cli cli,
-        string kind,
-        string[] columns,
-        Func<Invocation, Task<IReadOnlyList<T>>> list,
-        Func<T, IDictionary<string, string>?> labels,
-        Func<T, Invocation, string[]> row)
-        where T : class, IStoreObject
+    private Command List()
     {
         var flags = new ListFlags();
         FilterFlag filter = FilterFlag.ForObjects();
-        Command command = cli.CreateCommand("ls", $"List {kind}s", [filter.Option, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ls", $"List {kind}s", [filter.Option, .. flags.Symbols], async run =>
         {
-            T[] found = Names.Sort((await list(run)).Where(o => filter.Matches(run, o, labels(o))), static o => ObjectNaming.GetName(o));
-            run.PrintList(flags, found, static o => o.Id, () =>
-            {
-                var table = new TextTable(TextTable.ListGap, columns);
-                foreach (T item in found)
-                {
-                    table.Add(row(item, run));
-                }
+            IReadOnlyList<T> all = await Operations(run).ListAsync(cancellationToken: run.Cancellation);
+            T[] found = Names.Sort(all.Where(o => filter.Matches(run, o)), static o => o.Name);
 
-                // docker's tool has these columns.
-                table.AddHidden("Created At", found.Select(o => Human.Ago(o.Meta?.CreatedAt, run.Now)));
-                table.AddHidden("Updated At", found.Select(o => Human.Ago(o.Meta?.UpdatedAt, run.Now)));
-                return table;
-            });
+            // docker's tool has the hidden columns.
+            run.PrintList(flags, found, static o => o.Id, () => TextTable
+                .Of<T>(found, [("ID", static o => o.Id), ("Name", static o => o.Name), .. Columns, ("Created", o => Human.Ago(o.Meta?.CreatedAt, run.Now))])
+                .AddHidden("Created At", found.Select(o => Human.Ago(o.Meta?.CreatedAt, run.Now)))
+                .AddHidden("Updated At", found.Select(o => Human.Ago(o.Meta?.UpdatedAt, run.Now))));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
-    /// <summary>
-    /// Creates a <c>remove</c> command. The name of the first version removes all versions. An id, or the name of a later version, removes
-    /// only this version.
-    /// </summary>
-    /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="cli">The environment of the run.</param>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <param name="list">Reads all versions.</param>
-    /// <param name="resolve">Finds an object by its id or name.</param>
-    /// <param name="isUsedBy">Checks whether a service uses a version.</param>
-    /// <param name="remove">Removes an object by its id.</param>
-    /// <returns>The command.</returns>
-    public static Command Remove<T>(
-        Cli cli,
-        string kind,
-        Func<Invocation, string, Task<IReadOnlyList<T>>> list,
-        Func<Invocation, string, Task<T>> resolve,
-        Func<T, Service, bool> isUsedBy,
-        Func<Invocation, string, Task> remove)
-        where T : class, IStoreObject
+    // The name of the first version removes all versions. An id, or the name of a later version, removes only this version.
+    private Command Remove()
     {
-        Argument<string[]> named = Ids(kind);
-        string description = $"Remove {kind}s. The name of a {kind} removes all its versions";
-        Command command = cli.CreateCommand("remove", description, [named], run =>
+        Argument<string[]> named = ObjectArguments.Ids(kind, ArgumentSuffix);
+        return cli.CreateCommand("remove", $"Remove {kind}s. The name of a {kind} removes all its versions", [named], run =>
         {
             var removed = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
             return run.ForEachAsync(named, async name =>
@@ -109,130 +100,75 @@ internal static class DataCommands
                     return; // An earlier argument has removed all versions, and this argument is one of them.
                 }
 
-                IReadOnlyList<T> versions = await list(run, name);
+                IReadOnlyList<T> versions = await Operations(run).ListVersionsAsync(name, run.Cancellation);
                 if (versions.Count > 1 && versions.All(v => DataVersion.HasNameOf(v.Name, name)))
                 {
-                    await RequireUnusedAsync(run, kind, name, versions, isUsedBy);
+                    await RequireUnusedAsync(run, name, versions);
                 }
                 else if (versions.Count > 1)
                 {
-                    versions = [await resolve(run, name)];
+                    versions = [await Operations(run).ResolveAsync(name, run.Cancellation)];
                 }
 
                 // If a call fails, the latest version is left, and not an earlier one.
                 foreach (T version in versions)
                 {
-                    await remove(run, version.Id);
+                    await Operations(run).RemoveAsync(version.Id, run.Cancellation);
                     removed.UnionWith([version.Id, version.Name]);
                     run.Output.WriteLine(version.Id);
                 }
             });
         });
-        command.Aliases.Add("rm");
-        return command;
     }
 
-    /// <summary>Creates an <c>update</c> command, which adds a version.</summary>
-    /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="cli">The environment of the run.</param>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <param name="create">Creates the next version from its data.</param>
-    /// <param name="removeOld">Removes the oldest unused versions, and returns their names.</param>
-    /// <returns>The command.</returns>
-    public static Command Update<T>(
-        Cli cli,
-        string kind,
-        Func<Invocation, string, ByteString, Task<T>> create,
-        Func<Invocation, string, int, Task<IReadOnlyList<string>>> removeOld)
-        where T : class, IStoreObject
+    private Command Update()
     {
-        Argument<string> named = Id(kind);
+        Argument<string> named = ObjectArguments.Id(kind, ArgumentSuffix);
         var file = new DataFile("File with the new data");
         Option<ulong?> keep = Flag.Number("--keep", "Number of versions to keep if no service uses the others (default 10; 0 keeps all)");
         string description = $"Create a new version of a {kind}. Services that follow the latest version are updated";
         return cli.CreateCommand("update", description, [named, .. file.Symbols, keep], async run =>
         {
             int kept = (int)Math.Min(run.Get(keep) ?? 10, int.MaxValue);
-            ByteString data = await file.ReadAsync(run);
-            T created = await create(run, run.Get(named), data);
+            T created = await Operations(run).CreateVersionAsync(run.Get(named), await file.ReadAsync(run), run.Cancellation);
             run.Output.WriteLine(created.Name);
             if (kept > 0)
             {
-                await removeOld(run, created.Id, kept);
+                await Operations(run).RemoveOldVersionsAsync(created.Id, kept, run.Cancellation);
             }
         });
     }
 
-    /// <summary>Creates a <c>versions</c> command.</summary>
-    /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="cli">The environment of the run.</param>
-    /// <param name="kind">"secret" or "config".</param>
-    /// <param name="list">Reads all versions.</param>
-    /// <param name="annotations">Gets the annotations of a version.</param>
-    /// <param name="isUsedBy">Checks whether a service uses a version.</param>
-    /// <returns>The command.</returns>
-    public static Command Versions<T>(
-        Cli cli,
-        string kind,
-        Func<Invocation, string, Task<IReadOnlyList<T>>> list,
-        Func<T, Annotations?> annotations,
-        Func<T, Service, bool> isUsedBy)
-        where T : class, IStoreObject
+    private Command Versions()
     {
-        Argument<string> named = Id(kind);
+        Argument<string> named = ObjectArguments.Id(kind, ArgumentSuffix);
         var flags = new ListFlags();
         return cli.CreateCommand("versions", $"List the versions of a {kind}", [named, .. flags.Symbols], async run =>
         {
-            IReadOnlyList<T> versions = await list(run, run.Get(named));
-            IReadOnlyList<Service> services = run.Get(flags.Quiet)
-                ? []
-                : await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
-            run.PrintList(flags, versions, static o => o.Id, () =>
-            {
-                var table = new TextTable(TextTable.ListGap, "Version", "ID", "Name", "Created", "Services");
-                foreach (T version in versions)
-                {
-                    IEnumerable<string> users = services
-                        .Where(s => isUsedBy(version, s))
-                        .Select(static s => s.Spec?.Annotations?.Name ?? s.Id);
-                    table.Add(
-                        DataVersion.Of(annotations(version)).Number.ToString(CultureInfo.InvariantCulture),
-                        version.Id,
-                        version.Name,
-                        Human.Ago(version.Meta?.CreatedAt, run.Now),
-                        string.Join(", ", users.Order(StringComparer.Ordinal)));
-                }
-
-                return table;
-            });
+            IReadOnlyList<T> versions = await Operations(run).ListVersionsAsync(run.Get(named), run.Cancellation);
+            IReadOnlyList<Service> services = run.Get(flags.Quiet) ? [] : await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
+            run.PrintList(flags, versions, static v => v.Id, () => TextTable.Of(
+                versions,
+                ("Version", static v => DataVersion.Of(v.GetAnnotations()).Number.ToString(CultureInfo.InvariantCulture)),
+                ("ID", static v => v.Id),
+                ("Name", static v => v.Name),
+                ("Created", v => Human.Ago(v.Meta?.CreatedAt, run.Now)),
+                ("Services", v => string.Join(", ", GetUsers(services, v).Select(static s => s.Name).Order(StringComparer.Ordinal)))));
         });
     }
 
-    /// <summary>Gets the ids of the secrets that a service uses.</summary>
-    /// <param name="service">The service.</param>
-    /// <returns>The ids.</returns>
-    public static IEnumerable<string> GetSecretIds(Service service) =>
-        (service.Spec?.Task?.Container?.Secrets ?? []).Select(static s => s.SecretId).Concat(References(service, ResourceType.Secret));
-
-    /// <summary>Gets the ids of the configs that a service uses.</summary>
-    /// <param name="service">The service.</param>
-    /// <returns>The ids.</returns>
-    public static IEnumerable<string> GetConfigIds(Service service) =>
-        (service.Spec?.Task?.Container?.Configs ?? []).Select(static c => c.ConfigId).Concat(References(service, ResourceType.Config));
-
     // The manager checks each version, too. But then the unused versions would already be removed.
-    private static async Task RequireUnusedAsync<T>(
-        Invocation run, string kind, string name, IReadOnlyList<T> versions, Func<T, Service, bool> isUsedBy)
-        where T : class, IStoreObject
+    private async Task RequireUnusedAsync(Invocation run, string name, IReadOnlyList<T> versions)
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
-        string[] users = [.. versions.SelectMany(v => services.Where(s => isUsedBy(v, s)).Select(s => $"service {ObjectNaming.GetName(s)} uses {v.Name}"))];
+        string[] users = [.. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {s.Name} uses {v.Name}"))];
         Cli.Require(
             users.Length == 0,
             $"{kind} {name} is in use, so none of its {versions.Count} versions was removed: {string.Join(", ", users)}. "
                 + "Change the services first, or remove a single version by its ID");
     }
 
-    private static IEnumerable<string> References(Service service, ResourceType type) =>
-        (service.Spec?.Task?.ResourceReferences ?? []).Where(r => r.ResourceType == type).Select(static r => r.ResourceId);
+    private IEnumerable<Service> GetUsers(IEnumerable<Service> services, T version) => services.Where(s => s.Spec?.Task is { } task
+        && ((task.Container is { } container && GetIds(container).Contains(version.Id))
+            || task.ResourceReferences.Any(r => r.ResourceType == type && r.ResourceId == version.Id)));
 }

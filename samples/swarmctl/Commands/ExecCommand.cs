@@ -23,12 +23,9 @@ internal static class ExecCommand
         Argument<string[]> program = ExecArguments.Create();
         Option<bool> interactive = new("--interactive", "-i") { Description = "Pass on the standard input" };
         Option<bool> tty = new("--tty", "-t") { Description = "Give the program a terminal" };
-        Option<string[]> env = Flag.Texts("--env", "Environment variable of the program", "NAME=VALUE");
-        env.Aliases.Add("-e");
-        Option<string?> directory = Flag.Text("--workdir", "Working directory of the program", "path");
-        directory.Aliases.Add("-w");
-        Option<string?> user = Flag.Text("--user", "User of the program: a name or uid, with an optional :group", "user");
-        user.Aliases.Add("-u");
+        Option<string[]> env = Flag.Texts("--env", "Environment variable of the program", "NAME=VALUE").WithAlias("-e");
+        Option<string?> directory = Flag.Text("--workdir", "Working directory of the program", "path").WithAlias("-w");
+        Option<string?> user = Flag.Text("--user", "User of the program: a name or uid, with an optional :group", "user").WithAlias("-u");
         const string Description = "Run a program in a running task, on any node. Example: swarmctl task exec -it ID sh";
         return cli.CreateCommandWithExitCode("exec", Description, [id, program, interactive, tty, env, directory, user], async run =>
         {

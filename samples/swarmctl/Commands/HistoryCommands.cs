@@ -14,7 +14,7 @@ internal static class HistoryCommands
     /// <returns>The command.</returns>
     public static Command History(Cli cli)
     {
-        Argument<string> id = ServiceCommands.Id();
+        Argument<string> id = ObjectArguments.Id("service");
         var flags = new ListFlags();
         const string Description = "List the specs that a service had. The star marks the current spec";
         return cli.CreateCommand("history", Description, [id, .. flags.Symbols], async run =>
@@ -42,7 +42,7 @@ internal static class HistoryCommands
     /// <returns>The command.</returns>
     public static Command Difference(Cli cli)
     {
-        Argument<string> id = ServiceCommands.Id();
+        Argument<string> id = ObjectArguments.Id("service");
         Option<ulong?> from = Flag.Number("--from", "First revision, from 'service history' (default: the one before the last change)");
         Option<ulong?> to = Flag.Number("--to", "Second revision (default: the current spec)");
         const string Description = "Show the differences between two specs of a service (default: its last change)";

@@ -48,7 +48,7 @@ internal static class ImageCommands
                 if (loaded.Count > 0)
                 {
                     string names = string.Join(", ", loaded[0].Images.SelectMany(static i => i.Names.DefaultIfEmpty(i.Id)));
-                    await run.Output.WriteLineAsync($"Loaded {names} on {NodeImageResults.Count(loaded.Count)}.");
+                    await run.Output.WriteLineAsync($"Loaded {names} on {Human.Count(loaded.Count, "node")}.");
                 }
             }
 
@@ -64,7 +64,7 @@ internal static class ImageCommands
         };
         Option<string[]> only = Nodes();
         var flags = new ListFlags();
-        Command command = cli.CreateCommand("ls", "List the images of nodes", [name, only, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ls", "List the images of nodes", [name, only, .. flags.Symbols], async run =>
         {
             NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
             IReadOnlyList<NodeImagesResult> found = await nodes.ReadAsync(
@@ -77,8 +77,6 @@ internal static class ImageCommands
 
             Print(run, flags, found);
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command Remove(Cli cli)
@@ -89,7 +87,7 @@ internal static class ImageCommands
         {
             Description = "Also remove images that have other names, or that stopped containers use",
         };
-        Command command = cli.CreateCommand("remove", "Remove images from nodes", [names, only, force], async run =>
+        return cli.CreateCommand("remove", "Remove images from nodes", [names, only, force], async run =>
         {
             NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
             foreach (string name in run.Get(names))
@@ -104,14 +102,12 @@ internal static class ImageCommands
 
                 if (removed > 0)
                 {
-                    await run.Output.WriteLineAsync($"Removed {name} from {NodeImageResults.Count(removed)}.");
+                    await run.Output.WriteLineAsync($"Removed {name} from {Human.Count(removed, "node")}.");
                 }
             }
 
             nodes.ThrowIfFailed();
         });
-        command.Aliases.Add("rm");
-        return command;
     }
 
     // Nodes can have different images with the same name. Then each image has its own row.
@@ -124,18 +120,13 @@ internal static class ImageCommands
                 .GroupBy(static i => (i.Name, i.Image.Id), static i => i.Image)
                 .OrderBy(static g => g.Key.Name, StringComparer.Ordinal),
         ];
-        run.PrintList(flags, [.. images.Select(static g => g.First())], static i => i.Id, () =>
-        {
-            var table = new TextTable(TextTable.ListGap, "Name", "ID", "Created", "Size", "Nodes");
-            foreach (IGrouping<(string Name, string Id), NodeImage> image in images)
-            {
-                NodeImage first = image.First();
-                string created = Human.Ago(first.CreatedAt, run.Now);
-                table.Add(image.Key.Name, ShortId(first.Id), created, Human.Bytes(first.Size), $"{image.Count()}/{nodes.Count}");
-            }
-
-            return table;
-        });
+        run.PrintList(flags, [.. images.Select(static g => g.First())], static i => i.Id, () => TextTable.Of(
+            images,
+            ("Name", static i => i.Key.Name),
+            ("ID", static i => ShortId(i.Key.Id)),
+            ("Created", i => Human.Ago(i.First().CreatedAt, run.Now)),
+            ("Size", static i => Human.Bytes(i.First().Size)),
+            ("Nodes", i => $"{i.Count()}/{nodes.Count}")));
     }
 
     // 12 digits without the algorithm, as Docker's tools show ids.

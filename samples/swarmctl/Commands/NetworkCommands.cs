@@ -27,11 +27,6 @@ internal static class NetworkCommands
         Prune(cli),
         Remove(cli));
 
-    private static Argument<string[]> Ids() => new("network ID")
-    {
-        Description = "IDs or names of networks. The first 4 characters of an ID are enough", Arity = ArgumentArity.OneOrMore,
-    };
-
     // Users of docker try these commands. The container belongs to the engine of its node, and the managers cannot change it.
     private static Command ForContainers(Cli cli, string name, string serviceFlag, Option[] flags)
     {
@@ -56,7 +51,7 @@ internal static class NetworkCommands
 
     private static Command Inspect(Cli cli)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("network");
         FormatFlag format = FormatFlag.ForInspect();
 
         // Scripts for docker use this flag. The text always contains the users of the network.
@@ -75,29 +70,20 @@ internal static class NetworkCommands
 
         // Scripts for docker use this flag. The table never shortens its texts.
         Option<bool> complete = new("--no-trunc") { Hidden = true };
-        Command command = cli.CreateCommand("ls", "List networks", [filter.Option, complete, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ls", "List networks", [filter.Option, complete, .. flags.Symbols], async run =>
         {
             IReadOnlyList<Network> all = await run.Client.Networks.ListAsync(cancellationToken: run.Cancellation);
             Network[] networks = Names.Sort(
-                all.Where(n => filter.Matches(run, n, n.Spec?.Annotations?.Labels, (_, value) => n.GetDriver() == value)), ObjectNaming.GetName);
-            run.PrintList(flags, networks, static n => n.Id, () =>
-            {
-                // "docker run --network NAME" only says that a network is not found if users cannot attach containers to it.
-                var table = new TextTable(TextTable.ListGap, "ID", "Name", "Driver", "Attachable");
-                foreach (Network network in networks)
-                {
-                    table.Add(
-                        network.Id,
-                        network.Spec?.Annotations?.Name ?? "",
-                        network.GetDriver(),
-                        network.Spec is { Attachable: true } ? "yes" : "no");
-                }
+                all.Where(n => filter.Matches(run, n, (_, value) => n.GetDriver() == value)), ObjectNaming.GetName);
 
-                return table;
-            });
+            // "docker run --network NAME" only says that a network is not found if users cannot attach containers to it.
+            run.PrintList(flags, networks, static n => n.Id, () => TextTable.Of(
+                networks,
+                ("ID", static n => n.Id),
+                ("Name", static n => n.Name),
+                ("Driver", static n => n.GetDriver()),
+                ("Attachable", static n => n.Spec is { Attachable: true } ? "yes" : "no")));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command Prune(Cli cli)
@@ -114,21 +100,19 @@ internal static class NetworkCommands
             IReadOnlyList<Network> all = await run.Client.Networks.ListAsync(cancellationToken: run.Cancellation);
             await PruneFlags.RemoveAsync(
                 run,
-                all.Where(n => !n.IsIngress() && flags.Matches(run, n, n.Spec?.Annotations?.Labels)),
+                all.Where(n => !n.IsIngress() && flags.Matches(run, n)),
                 id => run.Client.Networks.RemoveAsync(id, run.Cancellation));
         });
     }
 
     private static Command Remove(Cli cli)
     {
-        Argument<string[]> ids = Ids();
-        Command command = cli.CreateCommand("remove", "Remove networks", [ids], run => run.ForEachAsync(ids, async id =>
+        Argument<string[]> ids = ObjectArguments.Ids("network");
+        return cli.CreateCommand("remove", "Remove networks", [ids], run => run.ForEachAsync(ids, async id =>
         {
             Network network = await run.Client.Networks.ResolveAsync(id, run.Cancellation);
             await run.Client.Networks.RemoveAsync(network.Id, run.Cancellation);
             run.Output.WriteLine(id);
         }));
-        command.Aliases.Add("rm");
-        return command;
     }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using System.Globalization;
 using Swarm.Client;
 using Swarm.Core;
 
@@ -33,7 +32,7 @@ internal static class NetworkDoctorCommand
             Print(run.Output, report);
             if (run.Get(repair) && await doctor.RepairAsync(report, run.Cancellation) is > 0 and var replaced)
             {
-                await run.Output.WriteLineAsync($"Replaced {Count(replaced, "task")}. Checking again.");
+                await run.Output.WriteLineAsync($"Replaced {Human.Count(replaced, "task")}. Checking again.");
                 report = await doctor.CheckAsync(options, run.Cancellation);
                 Print(run.Output, report);
             }
@@ -41,7 +40,7 @@ internal static class NetworkDoctorCommand
             if (report.Problems.Count > 0)
             {
                 throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition, $"the networks have {Count(report.Problems.Count, "problem")}, see above");
+                    SwarmErrorCode.FailedPrecondition, $"the networks have {Human.Count(report.Problems.Count, "problem")}, see above");
             }
         });
     }
@@ -51,9 +50,9 @@ internal static class NetworkDoctorCommand
     /// <param name="report">The report.</param>
     internal static void Print(TextWriter output, NetworkReport report)
     {
-        string names = Count(report.Names, "name"), addresses = Count(report.Addresses, "address", "addresses");
+        string names = Human.Count(report.Names, "name"), addresses = Human.Count(report.Addresses, "address", "addresses");
         output.WriteLine(
-            $"Checked {names}, {addresses} and {Count(report.Ports, "published port")} from {Count(report.Nodes, "node")}.");
+            $"Checked {names}, {addresses} and {Human.Count(report.Ports, "published port")} from {Human.Count(report.Nodes, "node")}.");
         foreach (string note in report.Notes)
         {
             output.WriteLine($"Note: {note}.");
@@ -72,7 +71,4 @@ internal static class NetworkDoctorCommand
             output.WriteLine("No problems found.");
         }
     }
-
-    private static string Count(int number, string one, string? many = null) =>
-        $"{number.ToString(CultureInfo.InvariantCulture)} {(number == 1 ? one : many ?? one + "s")}";
 }

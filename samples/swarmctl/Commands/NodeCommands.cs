@@ -46,18 +46,9 @@ internal static class NodeCommands
         Remove(cli),
         Update(cli));
 
-    private static Argument<string> Id() =>
-        new("node ID") { Description = "ID or name of the node. The first 4 characters of the ID are enough" + NodeReference.SelfHelp };
-
-    private static Argument<string[]> Ids() => new("node ID")
-    {
-        Description = "IDs or names of nodes. The first 4 characters of an ID are enough" + NodeReference.SelfHelp,
-        Arity = ArgumentArity.OneOrMore,
-    };
-
     private static Command Change(Cli cli, string name, string description, Action<NodeSpec> change)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         return cli.CreateCommand(name, description, [ids], run => run.ForEachAsync(ids, async id =>
         {
             Node node = await NodeReference.ResolveAsync(run, id);
@@ -67,7 +58,7 @@ internal static class NodeCommands
 
     private static Command Inspect(Cli cli)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
         FormatFlag format = FormatFlag.ForInspect();
         return cli.CreateCommand("inspect", "Inspect nodes", [ids, all, .. format.Symbols], run => format.PrintEachAsync(
@@ -94,77 +85,53 @@ internal static class NodeCommands
     {
         var flags = new ListFlags();
         var filter = new FilterFlag("name=node-1, role=manager, membership=accepted, node.label=KEY=VALUE or id=ID", _filters.Keys, _filterValues);
-        Command command = cli.CreateCommand("ls", "List nodes", [filter.Option, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ls", "List nodes", [filter.Option, .. flags.Symbols], async run =>
         {
             IReadOnlyList<Node> all = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
             Node[] nodes = Names.Sort(all.Where(n => filter.Matches(run, (key, value) => _filters[key](n, value))), Names.NodeName);
             run.PrintList(flags, nodes, static n => n.Id, () => Table(nodes, NodeHostnames.FindReplaced(all)));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     // The table has a column for problems only if a node has reported one, and a column for versions only during an upgrade.
     private static TextTable Table(IReadOnlyList<Node> nodes, IReadOnlyDictionary<string, string> replaced)
     {
-        bool problems = nodes.Any(node => ProblemOf(node).Length > 0);
-        bool versions = nodes.Select(static node => node.GetVersion()).Where(static v => v.Length > 0).Distinct(StringComparer.Ordinal).Count() > 1;
-        List<string> headings = ["ID", "Name", "Membership", "Status", "Availability", "Manager Status"];
-        headings.AddRange(versions ? ["Version"] : []);
-        headings.AddRange(problems ? ["Problem"] : []);
-        var table = new TextTable(TextTable.ListGap, [.. headings]);
-        foreach (Node node in nodes)
-        {
-            NodeSpec spec = node.Spec ?? new NodeSpec();
-            string manager = NodeFields.GetManagerStatus(node) + (node.ManagerStatus is { Leader: true } ? " *" : "");
-            List<string> cells =
-            [
-                node.Id,
-                Names.NodeName(node),
-                Wire.Name(spec.Membership),
-                Wire.Name(node.Status?.State ?? NodeStatus.Types.State.Unknown),
-                Wire.Name(spec.Availability),
-                manager,
-            ];
-            cells.AddRange(versions ? [node.GetVersion()] : []);
-            cells.AddRange(problems ? [ProblemOf(node)] : []);
-            table.Add([.. cells]);
-        }
-
-        if (!versions)
-        {
-            table.AddHidden("Version", nodes.Select(static n => n.GetVersion()));
-        }
-
-        table.AddHidden("Hostname", nodes.Select(static n => n.Description?.Hostname ?? ""));
-        table.AddHidden("Role", nodes.Select(static n => Wire.Name(n.Role)));
-        table.AddHidden("Address", nodes.Select(static n => n.Status?.Addr ?? ""));
-        table.AddHidden("Engine Version", nodes.Select(static n => n.Description?.Engine?.EngineVersion ?? ""));
-        return table;
-
-        string ProblemOf(Node node) => replaced.GetValueOrDefault(node.Id) ?? node.GetProblem();
+        string[] versions = [.. nodes.Select(static n => n.GetVersion())];
+        string[] problems = [.. nodes.Select(n => replaced.GetValueOrDefault(n.Id) ?? n.GetProblem())];
+        TextTable table = TextTable.Of(
+                nodes,
+                ("ID", static n => n.Id),
+                ("Name", Names.NodeName),
+                ("Membership", static n => Wire.Name(n.Spec?.Membership ?? default)),
+                ("Status", static n => Wire.Name(n.Status?.State ?? NodeStatus.Types.State.Unknown)),
+                ("Availability", static n => Wire.Name(n.Spec?.Availability ?? default)),
+                ("Manager Status", static n => NodeFields.GetManagerStatus(n) + (n.ManagerStatus is { Leader: true } ? " *" : "")))
+            .AddColumn("Version", versions, isShown: versions.Where(static v => v.Length > 0).Distinct(StringComparer.Ordinal).Count() > 1)
+            .AddHidden("Hostname", nodes.Select(static n => n.Description?.Hostname ?? ""))
+            .AddHidden("Role", nodes.Select(static n => Wire.Name(n.Role)))
+            .AddHidden("Address", nodes.Select(static n => n.Status?.Addr ?? ""))
+            .AddHidden("Engine Version", nodes.Select(static n => n.Description?.Engine?.EngineVersion ?? ""));
+        return problems.Any(static p => p.Length > 0) ? table.AddColumn("Problem", problems) : table;
     }
 
     private static Command Remove(Cli cli)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
         Option<bool> force = new("--force", "-f")
         {
             Description = "Force removal of a node that is not down. Its tasks continue on that machine until you stop swarmd there",
         };
-        Command command = cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
+        return cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
         {
             Node node = await NodeReference.ResolveAsync(run, id);
             await run.Client.Nodes.RemoveAsync(node.Id, run.Get(force), run.Cancellation);
             run.Output.WriteLine(id);
         }));
-        command.Aliases.Add("rm");
-        return command;
     }
 
     private static Command Update(Cli cli)
     {
-        Argument<string> id = Id();
+        Argument<string> id = ObjectArguments.Id("node", help: NodeReference.SelfHelp);
         var label = new EditFlags(Flag.Pairs, "--label", "node labels", EditFlags.KeyOf);
         Option<string?> availability = Flag.OneOf(
             "--availability", "active, pause (no new tasks) or drain (no tasks)", "active", "pause", "drain");

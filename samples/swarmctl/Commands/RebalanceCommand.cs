@@ -89,7 +89,7 @@ internal static class RebalanceCommand
         RebalanceStatus end;
         try
         {
-            end = await run.Client.Rebalancing.WaitAsync(new Reporter(s => run.Output.WriteLine(Line(s))), run.Cancellation);
+            end = await run.Client.Rebalancing.WaitAsync(new Reporter<RebalanceStatus>(s => run.Output.WriteLine(Line(s))), run.Cancellation);
         }
         catch (OperationCanceledException)
         {
@@ -107,24 +107,17 @@ internal static class RebalanceCommand
     {
         if (plan.Moves.Count > 0)
         {
-            var moves = new TextTable(TextTable.ListGap, "Task", "From", "To");
-            foreach (TaskMove move in plan.Moves)
-            {
-                moves.Add($"{names.Service(move.ServiceId)}.{move.Slot}", names.Node(move.FromNodeId), names.Node(move.ToNodeId));
-            }
-
-            moves.WriteTo(run.Output);
+            TextTable.Of(
+                plan.Moves,
+                ("Task", m => $"{names.Service(m.ServiceId)}.{m.Slot}"),
+                ("From", m => names.Node(m.FromNodeId)),
+                ("To", m => names.Node(m.ToNodeId))).WriteTo(run.Output);
             run.Output.WriteLine();
-            var nodes = new TextTable(TextTable.ListGap, "Node", "Tasks Now", "Tasks After");
-            foreach (NodeTaskCount node in plan.Nodes)
-            {
-                nodes.Add(
-                    names.Node(node.NodeId),
-                    node.Before.ToString(CultureInfo.InvariantCulture),
-                    node.After.ToString(CultureInfo.InvariantCulture));
-            }
-
-            nodes.WriteTo(run.Output);
+            TextTable.Of(
+                plan.Nodes,
+                ("Node", n => names.Node(n.NodeId)),
+                ("Tasks Now", static n => n.Before.ToString(CultureInfo.InvariantCulture)),
+                ("Tasks After", static n => n.After.ToString(CultureInfo.InvariantCulture))).WriteTo(run.Output);
             run.Output.WriteLine();
         }
 
@@ -138,11 +131,5 @@ internal static class RebalanceCommand
     {
         Cli.Require(value >= 1 && value <= (ulong)max, $"{flag} must be from 1 to {max}");
         return (int)value;
-    }
-
-    // Progress<T> of .NET reports on other threads, so the order can change.
-    private sealed class Reporter(Action<RebalanceStatus> report) : IProgress<RebalanceStatus>
-    {
-        public void Report(RebalanceStatus value) => report(value);
     }
 }

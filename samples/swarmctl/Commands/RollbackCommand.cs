@@ -12,7 +12,7 @@ internal static class RollbackCommand
     /// <returns>The command.</returns>
     public static Command Build(Cli cli)
     {
-        Argument<string> id = ServiceCommands.Id();
+        Argument<string> id = ObjectArguments.Id("service");
         var wait = new WaitFlags();
         Option<ulong?> revision = Flag.Number("--to", "Revision to restore, from 'service history' (default: before the last update)");
         const string Description = "Restore the spec of a service from before its last update";

@@ -13,14 +13,6 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The commands <c>swarmctl service …</c>.</summary>
 internal static class ServiceCommands
 {
-    private static readonly Dictionary<string, Func<Service, string, bool>> _filters = new(StringComparer.Ordinal)
-    {
-        ["id"] = static (s, value) => s.Id.StartsWith(value, StringComparison.Ordinal),
-        ["name"] = static (s, value) => s.Spec?.Annotations?.Name.StartsWith(value, StringComparison.Ordinal) == true,
-        ["mode"] = static (s, value) => string.Equals(ModeOf(s), value, StringComparison.OrdinalIgnoreCase),
-        ["label"] = static (s, value) => FilterFlag.HasLabel(s.Spec?.Annotations?.Labels, value),
-    };
-
     private static readonly Dictionary<string, string[]> _filterValues = new(StringComparer.Ordinal)
     {
         ["mode"] = ["replicated", "global", "replicated-job", "global-job"],
@@ -36,7 +28,7 @@ internal static class ServiceCommands
         HistoryCommands.Difference(cli),
         HistoryCommands.History(cli),
         Inspect(cli),
-        List(cli),
+        CreateList(cli, "ls", "List services", stack: null),
         LogsCommand.ForServices(cli),
         PsCommand.ForServices(cli),
         RebalanceCommand.Build(cli),
@@ -45,17 +37,6 @@ internal static class ServiceCommands
         ScaleCommand.Build(cli),
         Update(cli),
         WhyCommand.ForServices(cli));
-
-    /// <summary>Creates the argument for the id or name of a service.</summary>
-    /// <returns>The argument.</returns>
-    public static Argument<string> Id() =>
-        new("service ID") { Description = "ID or name of the service. The first 4 characters of the ID are enough" };
-
-    private static Argument<string[]> Ids() => new("service ID")
-    {
-        Description = "IDs or names of services. The first 4 characters of an ID are enough",
-        Arity = ArgumentArity.OneOrMore,
-    };
 
     private static Command Create(Cli cli)
     {
@@ -74,7 +55,7 @@ internal static class ServiceCommands
 
     private static Command Update(Cli cli)
     {
-        Argument<string> id = Id();
+        Argument<string> id = ObjectArguments.Id("service");
         var flags = new ServiceFlags();
         var wait = new WaitFlags();
         Option<bool> rollback = new("--rollback") { Description = "Restore the spec from before the last update" };
@@ -136,7 +117,7 @@ internal static class ServiceCommands
 
     private static Command Inspect(Cli cli)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("service");
         Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
         FormatFlag format = FormatFlag.ForInspect();
         return cli.CreateCommand("inspect", "Inspect services", [ids, all, .. format.Symbols], run => format.PrintEachAsync(
@@ -170,17 +151,10 @@ internal static class ServiceCommands
         return CreateList(cli, "services", "List the services of a stack", stack);
     }
 
-    private static Command List(Cli cli)
-    {
-        Command command = CreateList(cli, "ls", "List services", stack: null);
-        command.Aliases.Add("list");
-        return command;
-    }
-
     private static Command CreateList(Cli cli, string name, string description, Argument<string>? stack)
     {
         var flags = new ListFlags();
-        var filter = new FilterFlag("name=web, mode=global, label=KEY=VALUE or id=ID", _filters.Keys, _filterValues);
+        var filter = new FilterFlag("name=web, mode=global, label=KEY=VALUE or id=ID", ["id", "name", "mode", FilterFlag.Label], _filterValues);
         Symbol[] symbols = [.. stack is null ? Array.Empty<Symbol>() : [stack], filter.Option, .. flags.Symbols];
         return cli.CreateCommand(name, description, symbols, async run =>
         {
@@ -192,7 +166,8 @@ internal static class ServiceCommands
                 return;
             }
 
-            Service[] services = Names.Sort(all.Where(s => filter.Matches(run, (key, value) => _filters[key](s, value))), ObjectNaming.GetName);
+            Service[] services = Names.Sort(
+                all.Where(s => filter.Matches(run, s, (_, mode) => string.Equals(ModeOf(s), mode, StringComparison.OrdinalIgnoreCase))), ObjectNaming.GetName);
             IReadOnlyList<ServiceStatus> statuses = run.Get(flags.Quiet)
                 ? []
                 : await run.Client.Services.GetStatusesAsync(services.Select(static s => s.Id), run.Cancellation);
@@ -205,37 +180,14 @@ internal static class ServiceCommands
     private static TextTable Table(IReadOnlyList<Service> services, IEnumerable<ServiceStatus> statuses)
     {
         Dictionary<string, ServiceStatus> byId = statuses.ToDictionary(static s => s.ServiceId);
-        bool modes = services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated);
-        bool ports = services.Any(static s => PortsOf(s).Length > 0);
-        List<string> headings = ["ID", "Name", "Image", "Replicas"];
-        headings.AddRange(modes ? ["Mode"] : []);
-        headings.AddRange(ports ? ["Ports"] : []);
-        var table = new TextTable(TextTable.ListGap, [.. headings]);
-        foreach (Service service in services)
-        {
-            List<string> cells =
-            [
-                service.Id,
-                service.Spec?.Annotations?.Name ?? "",
-                TaskWork.GetName(service.Spec?.Task),
-                ServiceFields.Replicas(service, byId.GetValueOrDefault(service.Id) ?? new ServiceStatus()),
-            ];
-            cells.AddRange(modes ? [ModeOf(service)] : []);
-            cells.AddRange(ports ? [PortsOf(service)] : []);
-            table.Add([.. cells]);
-        }
-
-        if (!modes)
-        {
-            table.AddHidden("Mode", services.Select(ModeOf));
-        }
-
-        if (!ports)
-        {
-            table.AddHidden("Ports", services.Select(PortsOf));
-        }
-
-        return table;
+        return TextTable.Of(
+                services,
+                ("ID", static s => s.Id),
+                ("Name", static s => s.Name),
+                ("Image", static s => TaskWork.GetName(s.Spec?.Task)),
+                ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus())))
+            .AddColumn("Mode", services.Select(ModeOf), isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated))
+            .AddColumn("Ports", services.Select(PortsOf), isShown: services.Any(static s => PortsOf(s).Length > 0));
     }
 
     private static string PortsOf(Service service) => string.Join(", ", (service.Endpoint?.Ports ?? []).Select(TaskFields.Port));
@@ -246,13 +198,11 @@ internal static class ServiceCommands
 
     private static Command Remove(Cli cli)
     {
-        Argument<string[]> ids = Ids();
-        Command command = cli.CreateCommand("remove", "Remove services", [ids], run => run.ForEachAsync(ids, async id =>
+        Argument<string[]> ids = ObjectArguments.Ids("service");
+        return cli.CreateCommand("remove", "Remove services", [ids], run => run.ForEachAsync(ids, async id =>
         {
             await run.Client.Services.RemoveAsync((await run.Client.Services.ResolveAsync(id, run.Cancellation)).Id, run.Cancellation);
             run.Output.WriteLine(id);
         }));
-        command.Aliases.Add("rm");
-        return command;
     }
 }

@@ -38,49 +38,30 @@ internal static class StackCommands
     private static Command List(Cli cli)
     {
         var flags = new ListFlags();
-        Command command = cli.CreateCommand("ls", "List stacks", flags.Symbols, async run =>
+        return cli.CreateCommand("ls", "List stacks", flags.Symbols, async run =>
         {
             IReadOnlyList<StackSummary> stacks = await run.Client.ListStacksAsync(run.Cancellation);
             Struct[] objects = [.. stacks.Select(static s => Structs.Of(("name", Structs.Text(s.Name)), ("services", Value.ForNumber(s.Services))))];
-            run.PrintList(flags, objects, static o => o.Fields["name"].StringValue, () =>
-            {
-                var table = new TextTable(TextTable.ListGap, "Name", "Services");
-                foreach (StackSummary stack in stacks)
-                {
-                    table.Add(stack.Name, stack.Services.ToString(CultureInfo.InvariantCulture));
-                }
-
-                return table;
-            });
+            run.PrintList(flags, objects, static o => o.Fields["name"].StringValue, () => TextTable.Of(
+                stacks, ("Name", static s => s.Name), ("Services", static s => s.Services.ToString(CultureInfo.InvariantCulture))));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command Remove(Cli cli)
     {
         Argument<string[]> names = new("stack") { Description = "Names of stacks", Arity = ArgumentArity.OneOrMore };
         Option<bool?> detach = new("--detach", "-d") { Description = "Do not wait until all tasks have ended (default true)" };
-        Command command = cli.CreateCommand("rm", "Remove stacks: their services, secrets, configs and networks", [names, detach], run =>
+        return cli.CreateCommand("rm", "Remove stacks: their services, secrets, configs and networks", [names, detach], run =>
         {
             ServiceWaitOptions? wait = run.Get(detach) == false ? new ServiceWaitOptions() : null;
             return run.ForEachAsync(names, async name =>
             {
-                var progress = new ChangeWriter(run.Output);
+                var progress = new Reporter<StackChange>(change => run.Output.WriteLine(change));
                 if ((await run.Client.RemoveStackAsync(name, wait, progress, run.Cancellation)).Count == 0)
                 {
                     await run.Cli.Error.WriteLineAsync($"Nothing found in stack: {name}");
                 }
             });
         });
-        command.Aliases.Add("remove");
-        command.Aliases.Add("down");
-        return command;
-    }
-
-    // Progress<T> of .NET reports on other threads, so the order can change.
-    private sealed class ChangeWriter(TextWriter output) : IProgress<StackChange>
-    {
-        public void Report(StackChange value) => output.WriteLine(value);
     }
 }

@@ -30,7 +30,7 @@ internal static class StackDeployCommand
             Description = "Send the credentials of 'docker login' to the nodes, so that they can pull the images",
         };
         Symbol[] symbols = [name, .. files.Symbols, prune, onlyPlan, resolve, withAuth, .. wait.Symbols];
-        Command command = cli.CreateCommand("deploy", "Create or update a stack from a Compose file", symbols, async run =>
+        return cli.CreateCommand("deploy", "Create or update a stack from a Compose file", symbols, async run =>
         {
             Stack stack = ComposeFile.Load(run.Get(name), files.GetFiles(run), files.GetOptions(run));
             await WarnAsync(run, stack.Warnings.Select(static w => w.ToString()));
@@ -60,8 +60,6 @@ internal static class StackDeployCommand
                 await WarnAsync(run, await run.Client.PruneStackAsync(stack, writer, run.Cancellation));
             }
         });
-        command.Aliases.Add("up");
-        return command;
     }
 
     private static async Task<StackDeployment> DeployAsync(Invocation run, Stack stack, StackDeployOptions options, ChangeWriter writer)

@@ -44,27 +44,23 @@ internal static class TaskCommands
     {
         var flags = new ListFlags();
         Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
-        Command command = cli.CreateCommand("ls", "List tasks", flags.Symbols.Prepend(all), async run =>
+        return cli.CreateCommand("ls", "List tasks", flags.Symbols.Prepend(all), async run =>
         {
             IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(cancellationToken: run.Cancellation);
             Names names = await run.ReadNamesAsync();
             IReadOnlyList<ApiTask> shown = PsTable.Sort(tasks.Where(t => run.Get(all) || TaskTables.IsCurrent(t)), names);
             run.PrintList(flags, shown, static t => t.Id, () => TaskTables.List(shown, tasks, names, run.Now));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command Remove(Cli cli)
     {
         Argument<string> id = Id();
-        Command command = cli.CreateCommand("remove", "Remove a task", [id], async run =>
+        return cli.CreateCommand("remove", "Remove a task", [id], async run =>
         {
             ApiTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
             await run.Client.Tasks.RemoveAsync(task.Id, run.Cancellation);
             run.Output.WriteLine(task.Id);
         });
-        command.Aliases.Add("rm");
-        return command;
     }
 }

@@ -15,14 +15,6 @@ internal static class VolumeCommands
     public static Command Build(Cli cli) => Cli.CreateGroup(
         "volume", "Cluster volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
 
-    private static Argument<string> Id() =>
-        new("volume ID") { Description = "ID or name of the volume. The first 4 characters of the ID are enough" };
-
-    private static Argument<string[]> Ids() => new("volume ID")
-    {
-        Description = "IDs or names of volumes. The first 4 characters of an ID are enough", Arity = ArgumentArity.OneOrMore,
-    };
-
     private static Command Create(Cli cli)
     {
         var flags = new VolumeCreateFlags();
@@ -35,7 +27,7 @@ internal static class VolumeCommands
 
     private static Command Inspect(Cli cli)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("volume");
         FormatFlag format = FormatFlag.ForInspect();
         return cli.CreateCommand("inspect", "Inspect volumes", [ids, .. format.Symbols], run => format.PrintEachAsync(
             run,
@@ -51,36 +43,25 @@ internal static class VolumeCommands
 
         // Scripts for docker use this flag. All volumes in this list are cluster volumes.
         Option<bool> cluster = new("--cluster") { Hidden = true };
-        Command command = cli.CreateCommand("ls", "List volumes", [filter.Option, cluster, .. flags.Symbols], async run =>
+        return cli.CreateCommand("ls", "List volumes", [filter.Option, cluster, .. flags.Symbols], async run =>
         {
             IReadOnlyList<Volume> all = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
             Volume[] volumes = Names.Sort(
                 all.Where(v => filter.Matches(
                     run,
                     v,
-                    v.Spec?.Annotations?.Labels,
                     (key, value) => value == (key == "group" ? v.Spec?.Group : v.Spec?.Driver?.Name))),
                 ObjectNaming.GetName);
-            run.PrintList(flags, volumes, static v => v.Id, () =>
-            {
-                var table = new TextTable(TextTable.ListGap, "ID", "Name", "Group", "Driver", "Availability", "Status", "Nodes");
-                foreach (Volume volume in volumes)
-                {
-                    table.Add(
-                        volume.Id,
-                        volume.Spec?.Annotations?.Name ?? "",
-                        volume.Spec?.Group ?? "",
-                        volume.Spec?.Driver?.Name ?? "",
-                        Wire.Name(volume.Spec?.Availability ?? default),
-                        VolumeFields.StatusOf(volume),
-                        volume.PublishStatus.Count.ToString(CultureInfo.InvariantCulture));
-                }
-
-                return table;
-            });
+            run.PrintList(flags, volumes, static v => v.Id, () => TextTable.Of(
+                volumes,
+                ("ID", static v => v.Id),
+                ("Name", static v => v.Name),
+                ("Group", static v => v.Spec?.Group ?? ""),
+                ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
+                ("Availability", static v => Wire.Name(v.Spec?.Availability ?? default)),
+                ("Status", VolumeFields.StatusOf),
+                ("Nodes", static v => v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture))));
         });
-        command.Aliases.Add("list");
-        return command;
     }
 
     private static Command Prune(Cli cli)
@@ -107,7 +88,7 @@ internal static class VolumeCommands
             HashSet<string> sources = GetSources(await run.Client.Services.ListAsync(cancellationToken: run.Cancellation));
             await PruneFlags.RemoveAsync(
                 run,
-                volumes.Where(v => !v.PendingDelete && !IsUsed(v, sources) && flags.Matches(run, v, v.Spec?.Annotations?.Labels)),
+                volumes.Where(v => !v.PendingDelete && !IsUsed(v, sources) && flags.Matches(run, v)),
                 id => run.Client.Volumes.RemoveAsync(id, cancellationToken: run.Cancellation));
         });
     }
@@ -126,24 +107,22 @@ internal static class VolumeCommands
 
     private static Command Remove(Cli cli)
     {
-        Argument<string[]> ids = Ids();
+        Argument<string[]> ids = ObjectArguments.Ids("volume");
         Option<bool> force = new("--force", "-f")
         {
             Description = "Remove the volume only from the cluster, also if tasks use it. The storage plugin keeps the data",
         };
-        Command command = cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
+        return cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
         {
             Volume volume = await run.Client.Volumes.ResolveAsync(id, run.Cancellation);
             await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
             run.Output.WriteLine(id);
         }));
-        command.Aliases.Add("rm");
-        return command;
     }
 
     private static Command Update(Cli cli)
     {
-        Argument<string> id = Id();
+        Argument<string> id = ObjectArguments.Id("volume");
         Option<string?> availability = VolumeCreateFlags.CreateAvailability();
         return cli.CreateCommand("update", "Change the availability of a volume", [id, availability], async run =>
         {

@@ -150,7 +150,7 @@ internal sealed class WaitFlags
     private Task<T> ReportAsync<T>(Invocation run, string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) =>
         run.Get(_quiet) ? wait(null)
         : run.Cli.IsLive ? LiveAsync(serviceIds, wait)
-        : wait(new Reporter(p => run.Output.WriteLine(Line(p))));
+        : wait(new Reporter<ServiceProgress>(p => run.Output.WriteLine(Line(p))));
 
     private static Task<T> LiveAsync<T>(string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) => AnsiConsole
         .Progress()
@@ -158,7 +158,7 @@ internal sealed class WaitFlags
         .StartAsync(context =>
         {
             var bars = serviceIds.ToDictionary(static id => id, _ => context.AddTask("waiting"), StringComparer.Ordinal);
-            return wait(new Reporter(p =>
+            return wait(new Reporter<ServiceProgress>(p =>
             {
                 ProgressTask bar = bars[p.ServiceId];
                 bar.MaxValue = Math.Max(p.Desired, 1);
@@ -166,18 +166,4 @@ internal sealed class WaitFlags
                 bar.Description = Markup.Escape(Line(p));
             }));
         });
-
-    // Progress<T> of .NET reports on other threads, so the order can change. Several services can report at the same time.
-    private sealed class Reporter(Action<ServiceProgress> report) : IProgress<ServiceProgress>
-    {
-        private readonly Lock _lock = new();
-
-        public void Report(ServiceProgress value)
-        {
-            lock (_lock)
-            {
-                report(value);
-            }
-        }
-    }
 }

@@ -12,7 +12,7 @@ internal static class WhyCommand
     /// <returns>The command.</returns>
     public static Command ForServices(Cli cli)
     {
-        Argument<string> id = ServiceCommands.Id();
+        Argument<string> id = ObjectArguments.Id("service");
         Option<bool> all = All();
         var format = new FormatFlag();
         const string Description = "Explain in words why tasks of a service do not run, and how earlier tasks ended";

@@ -10,21 +10,13 @@ internal sealed class ComposeFlags
     private const string StandardInput = "-";
 
     private readonly Option<string[]> _files = Flag.Texts(
-        "--compose-file", "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files: the last has priority", "path");
+        "--compose-file", "Compose file or bundle (.dab), or - for standard input. Repeat the flag to merge files: the last has priority",
+        "path").WithAlias("-c", "--bundle-file"); // Docker 1.12 to 19.03 has the second name.
 
     private readonly Option<string[]> _profiles = Flag.Texts("--profile", "Also use the services of this profile", "name");
 
     private readonly Option<string[]> _variables = Flag.Texts(
         "--env-file", "File with variables for the Compose files, one NAME=VALUE in each line (default .env beside the first file)", "path");
-
-    /// <summary>Creates the flags.</summary>
-    public ComposeFlags()
-    {
-        _files.Aliases.Add("-c");
-
-        // The flag of Docker 1.12 to 19.03.
-        _files.Aliases.Add("--bundle-file");
-    }
 
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Symbol> Symbols => [_files, _profiles, _variables];

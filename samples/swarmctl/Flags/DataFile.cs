@@ -5,7 +5,7 @@ using Google.Protobuf;
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The file with the data of a secret or config: an argument as in docker, or the flag --file as in SwarmKit's tool.</summary>
-internal sealed class DataFile
+internal sealed class DataFile(string description)
 {
     private const string StandardInput = "-";
 
@@ -17,15 +17,7 @@ internal sealed class DataFile
         Description = "File with the data, the same as --file", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string?> _flag;
-
-    /// <summary>Creates the argument and the flag.</summary>
-    /// <param name="description">The description of the flag.</param>
-    public DataFile(string description)
-    {
-        _flag = Flag.Text("--file", description + " (default: standard input)", "path");
-        _flag.Aliases.Add("-f");
-    }
+    private readonly Option<string?> _flag = Flag.Text("--file", description + " (default: standard input)", "path").WithAlias("-f");
 
     /// <summary>Gets the argument and the flag. The argument must follow the name of the object.</summary>
     public IEnumerable<Symbol> Symbols => [_argument, _flag];

@@ -12,7 +12,9 @@ internal sealed class LogFlags
 {
     private readonly Option<bool> _follow = new("--follow", "-f") { Description = "Follow log output" };
 
-    private readonly Option<long?> _tail = Tail();
+    private readonly Option<long?> _tail = Flag.Value(
+        "--tail", "Print only the last lines of each task (default: all)", "lines", static t => t == "all" ? -1 : Parse.Number(t, 0, long.MaxValue - 1))
+        .WithAlias("-n");
 
     private readonly Option<LogStart?> _since = Flag.Parsed(
         "--since",
@@ -66,16 +68,5 @@ internal sealed class LogFlags
             ? string.Join(',', message.Attrs.Select(static a => $"{a.Key}={a.Value}")) + " "
             : "";
         return time + source + details + message.Data.ToStringUtf8().TrimEnd('\n', '\r');
-    }
-
-    private static Option<long?> Tail()
-    {
-        Option<long?> option = Flag.Value(
-            "--tail",
-            "Print only the last lines of each task (default: all)",
-            "lines",
-            static t => t == "all" ? -1 : Parse.Number(t, 0, long.MaxValue - 1));
-        option.Aliases.Add("-n");
-        return option;
     }
 }

@@ -69,12 +69,11 @@ internal sealed class PruneFlags
     /// <summary>Checks whether an object matches all filters of the user.</summary>
     /// <param name="run">The run of the command.</param>
     /// <param name="o">The object.</param>
-    /// <param name="labels">Its labels. Null for none.</param>
     /// <returns>True if the object matches.</returns>
-    public bool Matches(Invocation run, IStoreObject o, IDictionary<string, string>? labels) => _filter.Matches(run, (key, value) => key switch
+    public bool Matches(Invocation run, IStoreObject o) => _filter.Matches(run, (key, value) => key switch
     {
-        FilterFlag.Label => FilterFlag.HasLabel(labels, value),
-        FilterFlag.NoLabel => !FilterFlag.HasLabel(labels, value),
+        FilterFlag.Label => FilterFlag.HasLabel(o.GetAnnotations()?.Labels, value),
+        FilterFlag.NoLabel => !FilterFlag.HasLabel(o.GetAnnotations()?.Labels, value),
         _ => o.Meta?.CreatedAt.ToTime() < LogStart.Parse(value).Get(run.Now),
     });
 }

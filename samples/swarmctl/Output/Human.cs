@@ -26,16 +26,15 @@ internal static class Human
         return (seconds, minutes, hours) switch
         {
             ( < 1, _, _) => "Less than a second",
-            (1, _, _) => "1 second",
-            ( < 60, _, _) => Count(seconds, "seconds"),
+            ( < 60, _, _) => Count(seconds, "second"),
             (_, 1, _) => "About a minute",
-            (_, < 60, _) => Count(minutes, "minutes"),
+            (_, < 60, _) => Count(minutes, "minute"),
             (_, _, 1) => "About an hour",
-            (_, _, < 48) => Count(hours, "hours"),
-            (_, _, < 24 * 7 * 2) => Count(hours / 24, "days"),
-            (_, _, < 24 * 30 * 2) => Count(hours / 24 / 7, "weeks"),
-            (_, _, < 24 * 365 * 2) => Count(hours / 24 / 30, "months"),
-            _ => Count(hours / 24 / 365, "years"),
+            (_, _, < 48) => Count(hours, "hour"),
+            (_, _, < 24 * 7 * 2) => Count(hours / 24, "day"),
+            (_, _, < 24 * 30 * 2) => Count(hours / 24 / 7, "week"),
+            (_, _, < 24 * 365 * 2) => Count(hours / 24 / 30, "month"),
+            _ => Count(hours / 24 / 365, "year"),
         };
     }
 
@@ -77,5 +76,7 @@ internal static class Human
         return nanos.Length == 0 ? seconds + "Z" : $"{seconds}.{nanos}Z";
     }
 
-    private static string Count(long number, string unit) => number.ToString(CultureInfo.InvariantCulture) + " " + unit;
+    /// <summary>Formats a number with a noun, such as "1 node" or "3 nodes".</summary>
+    public static string Count(long number, string one, string? many = null) =>
+        $"{number.ToString(CultureInfo.InvariantCulture)} {(number == 1 ? one : many ?? one + "s")}";
 }

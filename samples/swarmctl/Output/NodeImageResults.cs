@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -38,11 +37,6 @@ internal sealed class NodeImageResults
         return new NodeImageResults(run, await run.ReadNamesAsync(), ids);
     }
 
-    /// <summary>Formats a number of nodes.</summary>
-    /// <param name="nodes">The number.</param>
-    /// <returns>The text.</returns>
-    public static string Count(int nodes) => nodes == 1 ? "1 node" : nodes.ToString(CultureInfo.InvariantCulture) + " nodes";
-
     /// <summary>Reads results and prints the errors.</summary>
     /// <param name="results">The results of the nodes.</param>
     /// <returns>The results of the nodes without errors.</returns>
@@ -77,7 +71,7 @@ internal sealed class NodeImageResults
             string nodes = string.Join(',', _failed);
             throw new SwarmException(
                 SwarmErrorCode.Aborted,
-                $"{Count(_failed.Count)} failed, see above. Solve the problem, then repeat the command with --node {nodes}");
+                $"{Human.Count(_failed.Count, "node")} failed, see above. Solve the problem, then repeat the command with --node {nodes}");
         }
     }
 }

@@ -20,6 +20,18 @@ internal sealed class TextTable(int gap, params string[] headings)
     private readonly List<(string Heading, string[] Cells)> _hidden = [];
     private readonly List<string[]> _rows = [headings, Array.ConvertAll(headings, static h => new string('-', h.Length))];
 
+    /// <summary>Creates the table of an <c>ls</c> command, with one row for each object.</summary>
+    public static TextTable Of<T>(IEnumerable<T> objects, params (string Heading, Func<T, string> Cell)[] columns)
+    {
+        var table = new TextTable(ListGap, Array.ConvertAll(columns, static c => c.Heading));
+        foreach (T o in objects)
+        {
+            table.Add(Array.ConvertAll(columns, c => c.Cell(o)));
+        }
+
+        return table;
+    }
+
     /// <summary>Adds a row.</summary>
     /// <param name="cells">One cell for each heading. Line breaks become spaces.</param>
     public void Add(params string[] cells) => _rows.Add(Array.ConvertAll(cells, static c => c.ReplaceLineEndings(" ")));
@@ -27,7 +39,28 @@ internal sealed class TextTable(int gap, params string[] headings)
     /// <summary>Adds a column that only templates can use, for example because its values are long.</summary>
     /// <param name="heading">The heading.</param>
     /// <param name="cells">The values, one for each row.</param>
-    public void AddHidden(string heading, IEnumerable<string> cells) => _hidden.Add((heading, [.. cells]));
+    public TextTable AddHidden(string heading, IEnumerable<string> cells)
+    {
+        _hidden.Add((heading, [.. cells]));
+        return this;
+    }
+
+    /// <summary>Adds a column after all rows were added. If it is not shown, only templates can use it.</summary>
+    public TextTable AddColumn(string heading, IEnumerable<string> cells, bool isShown = true)
+    {
+        if (!isShown)
+        {
+            return AddHidden(heading, cells);
+        }
+
+        string[] column = [heading, new string('-', heading.Length), .. cells.Select(static c => c.ReplaceLineEndings(" "))];
+        for (int i = 0; i < _rows.Count; i++)
+        {
+            _rows[i] = [.. _rows[i], column[i]];
+        }
+
+        return this;
+    }
 
     /// <summary>Writes each row with a template.</summary>
     /// <param name="output">The writer.</param>
@@ -36,7 +69,7 @@ internal sealed class TextTable(int gap, params string[] headings)
     /// <exception cref="Swarm.Core.SwarmException">The template uses a field that does not exist.</exception>
     public void WriteTo(TextWriter output, Template template, IReadOnlyList<IMessage> objects)
     {
-        string[] names = [.. headings, .. _hidden.Select(static c => c.Heading)];
+        string[] names = [.. _rows[0], .. _hidden.Select(static c => c.Heading)];
         string[] lines = [.. objects.Select((o, i) => template.Format(
             new TableRow(names, [.. _rows[i + HeadingRows], .. _hidden.Select(c => c.Cells[i])], o)))];
         if (!template.IsTable)
@@ -63,7 +96,7 @@ internal sealed class TextTable(int gap, params string[] headings)
     /// <param name="output">The writer.</param>
     public void WriteTo(TextWriter output)
     {
-        int last = headings.Length - 1;
+        int last = _rows[0].Length - 1;
         int[] widths = new int[last];
         for (int i = 0; i < last; i++)
         {

@@ -42,22 +42,13 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
     /// <param name="by">One of <c>task</c>, <c>service</c> and <c>node</c>.</param>
     /// <param name="rows">The rows.</param>
     /// <returns>The table.</returns>
-    public static TextTable ToTable(string by, IReadOnlyList<UsageRow> rows)
-    {
-        bool isTask = by == "task";
-        var table = new TextTable(TextTable.ListGap, "ID", "Name", isTask ? "Node" : "Tasks", "CPU", "Memory");
-        foreach (UsageRow row in rows)
-        {
-            table.Add(
-                row.Id,
-                row.Name,
-                isTask ? row.Node : row.Tasks.ToString(CultureInfo.InvariantCulture),
-                string.Create(CultureInfo.InvariantCulture, $"{row.NanoCpus / NanosPerCpu * 100:0.0}%"),
-                Human.Bytes(row.MemoryBytes));
-        }
-
-        return table;
-    }
+    public static TextTable ToTable(string by, IReadOnlyList<UsageRow> rows) => TextTable.Of(
+        rows,
+        ("ID", static r => r.Id),
+        ("Name", static r => r.Name),
+        (by == "task" ? "Node" : "Tasks", r => by == "task" ? r.Node : r.Tasks.ToString(CultureInfo.InvariantCulture)),
+        ("CPU", static r => string.Create(CultureInfo.InvariantCulture, $"{r.NanoCpus / NanosPerCpu * 100:0.0}%")),
+        ("Memory", static r => Human.Bytes(r.MemoryBytes)));
 
     /// <summary>Creates the object for JSON and templates.</summary>
     /// <returns>The object.</returns>

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>Reports progress at once and one value at a time. <see cref="Progress{T}"/> reports on other threads, so the order can change.</summary>
+internal sealed class Reporter<T>(Action<T> report) : IProgress<T>
+{
+    private readonly Lock _lock = new();
+
+    public void Report(T value)
+    {
+        lock (_lock)
+        {
+            report(value);
+        }
+    }
+}
