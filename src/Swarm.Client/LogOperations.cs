@@ -9,6 +9,9 @@ namespace Swarm.Client;
 /// <summary>Reads the output of tasks. Thread-safe.</summary>
 public sealed class LogOperations
 {
+    // Enough for about 200,000 lines.
+    private const long MaxSortedBytes = 64 * 1024 * 1024;
+
     private readonly ApiCalls _calls;
 
     internal LogOperations(ApiCalls calls) => _calls = calls;
@@ -40,5 +43,21 @@ public sealed class LogOperations
                 yield return message;
             }
         }
+    }
+
+    /// <summary>
+    /// Reads log lines like <see cref="ReadAsync"/>, but sorts the lines of several tasks by time. Only logs of more than about 64 MiB can have
+    /// lines in a wrong order. With the option <c>follow</c>, the lines are not sorted, because they cannot wait for the end.
+    /// </summary>
+    /// <param name="selector">The ids of the services, tasks or nodes.</param>
+    /// <param name="options">The streams, follow, tail and since. Default: all existing lines of both streams.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <returns>The log lines.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The subscription was rejected or interrupted.</exception>
+    public IAsyncEnumerable<LogMessage> ReadSortedAsync(
+        LogSelector selector, LogSubscriptionOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        IAsyncEnumerable<LogMessage> messages = ReadAsync(selector, options, cancellationToken);
+        return options is { Follow: true } ? messages : LogSorter.SortAsync(messages, MaxSortedBytes);
     }
 }

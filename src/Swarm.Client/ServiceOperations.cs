@@ -106,6 +106,31 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         });
     }
 
+    /// <summary>
+    /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
+    /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// </summary>
+    /// <param name="service">The service as stored.</param>
+    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>False if there was nothing to change.</returns>
+    /// <exception cref="SwarmException">The new spec is not valid, or a call failed.</exception>
+    public async Task<bool> UpdateIfChangedAsync(Service service, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(service);
+        ArgumentNullException.ThrowIfNull(change);
+        ServiceSpec desired = service.Spec.Clone();
+        change(desired);
+        bool isPaused = service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
+        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused)
+        {
+            return false;
+        }
+
+        await UpdateAsync(service.Id, change, cancellationToken);
+        return true;
+    }
+
     /// <summary>Restores the spec before the last update.</summary>
     /// <param name="id">The id or the name of the service.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -14,9 +14,6 @@ internal static class LogsCommand
     // slot number.
     private const int MaxLookUps = 10_000;
 
-    // Enough for about 200,000 lines.
-    private const long MaxSortedBytes = 64 * 1024 * 1024;
-
     /// <summary>Creates the command for services. As in docker's tool, the user can also select a task.</summary>
     /// <param name="cli">The environment of the run.</param>
     /// <returns>The command.</returns>
@@ -77,9 +74,7 @@ internal static class LogsCommand
         Names names = await run.ReadNamesAsync();
         Dictionary<string, ApiTask> tasks = await ReadTasksAsync(run, selector);
         var lookedUp = new HashSet<string>(StringComparer.Ordinal);
-        LogSubscriptionOptions options = flags.GetOptions(run);
-        IAsyncEnumerable<LogMessage> messages = run.Client.Logs.ReadAsync(selector, options, run.Cancellation);
-        await foreach (LogMessage message in options.Follow ? messages : LogSorter.SortAsync(messages, MaxSortedBytes))
+        await foreach (LogMessage message in run.Client.Logs.ReadSortedAsync(selector, flags.GetOptions(run), run.Cancellation))
         {
             string id = message.Context.TaskId;
             if (id.Length == 0 || message.Context.NodeId.Length == 0)

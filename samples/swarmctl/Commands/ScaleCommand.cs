@@ -32,7 +32,7 @@ internal static class ScaleCommand
 
             foreach ((Service service, (string name, ulong replicas)) in services.Zip(desired))
             {
-                await ServiceUpdate.TryApplyAsync(run, service, spec => SetReplicas(spec, name, replicas));
+                await run.Client.Services.UpdateIfChangedAsync(service, spec => SetReplicas(spec, name, replicas), run.Cancellation);
                 await run.Output.WriteLineAsync($"{name} scaled to {replicas}");
             }
 

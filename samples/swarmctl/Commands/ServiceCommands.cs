@@ -80,11 +80,11 @@ internal static class ServiceCommands
                 string? image = run.Get(flags.Image);
                 Action<ServiceSpec> setImage = await flags.Registry.PrepareAsync(
                     run, image ?? service.Spec.Task?.Container?.Image, isNew: image is not null);
-                bool hasChanged = await ServiceUpdate.TryApplyAsync(run, service, spec =>
+                bool hasChanged = await run.Client.Services.UpdateIfChangedAsync(service, spec =>
                 {
                     mapper.Apply(spec);
                     setImage(spec);
-                });
+                }, run.Cancellation);
                 if (!hasChanged)
                 {
                     await run.Cli.Error.WriteLineAsync(

@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Samples.Swarmctl;
+namespace Swarm.Client;
 
 /// <summary>
 /// Sorts the lines of several tasks by time. Each node sends the lines of its tasks when it can, so they arrive in any order. Lines wait in

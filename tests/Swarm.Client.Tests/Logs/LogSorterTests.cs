@@ -3,9 +3,8 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
 
-namespace Swarm.Client.Tests.Swarmctl;
+namespace Swarm.Client.Tests.Logs;
 
 /// <summary>Tests the order of the lines of <c>service logs</c>.</summary>
 public sealed class LogSorterTests
