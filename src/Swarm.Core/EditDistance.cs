@@ -10,10 +10,8 @@ public static class EditDistance
     /// <param name="first">A text.</param>
     /// <param name="second">Another text.</param>
     /// <returns>0 for equal texts. At most the length of the longer text.</returns>
-    public static int Between(string first, string second)
+    internal static int Between(string first, string second)
     {
-        ArgumentNullException.ThrowIfNull(first);
-        ArgumentNullException.ThrowIfNull(second);
         int[] beforeLast = [], last = [.. Enumerable.Range(0, second.Length + 1)];
         for (int i = 1; i <= first.Length; i++)
         {

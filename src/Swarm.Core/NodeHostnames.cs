@@ -15,32 +15,25 @@ namespace Swarm.Core;
 public static class NodeHostnames
 {
     /// <summary>The engine label of a node whose host name belongs to another node. It starts with the id of the other node.</summary>
-    public const string OwnerLabel = "swarm.ext.v1.hostname-owner";
+    internal const string OwnerLabel = "swarm.ext.v1.hostname-owner";
 
     /// <summary>The node label with which an operator confirms a host name. Its value is the host name.</summary>
-    public const string ConfirmedLabel = "swarm.ext.v1.hostname";
+    internal const string ConfirmedLabel = "swarm.ext.v1.hostname";
 
     /// <summary>Gets the host name that placement constraints use.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The name. Empty if the node has none, or if the name belongs to another node.</returns>
-    public static string GetConfirmedHostname(this Node node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        return GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
-    }
+    internal static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
 
     /// <summary>Gets why the constraint <c>node.hostname</c> does not accept the host name of a node.</summary>
     /// <param name="node">The node.</param>
     /// <returns>The reason as a text for people. Empty if the constraint accepts the name.</returns>
-    public static string GetHostnameProblem(this Node node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        return GetOwner(node) is { Length: > 0 } owner
+    internal static string GetHostnameProblem(this Node node) =>
+        GetOwner(node) is { Length: > 0 } owner
             ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "
                 + "remove that node. Otherwise, rename this machine, or confirm the name with "
                 + $"\"swarmctl node update {node.Id} --label-add {ConfirmedLabel}={node.Description.Hostname}\""
             : "";
-    }
 
     /// <summary>
     /// Finds the nodes whose machine has probably joined again, for example after it left the cluster or lost its disk: they are DOWN, and

@@ -13,10 +13,10 @@ namespace Swarm.Core;
 public static class NodeProblems
 {
     /// <summary>The engine label with the reason why the node cannot run new tasks now.</summary>
-    public const string Label = "swarm.ext.v1.problem";
+    internal const string Label = "swarm.ext.v1.problem";
 
     /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
-    public const string WaitingPrefix = "waiting: ";
+    internal const string WaitingPrefix = "waiting: ";
 
     /// <summary>Gets what does not work on a node.</summary>
     /// <param name="node">The node.</param>

@@ -8,10 +8,10 @@ namespace Swarm.Core;
 public static class NodeVersions
 {
     /// <summary>The engine label with the version. All managers keep these labels.</summary>
-    public const string Label = "swarm.ext.v1.node-version";
+    internal const string Label = "swarm.ext.v1.node-version";
 
     /// <summary>The version of this package, for example <c>1.2.0</c>.</summary>
-    public static string Current { get; } =
+    internal static string Current { get; } =
         typeof(NodeVersions).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0] ?? "";
 
     /// <summary>Gets the version of the software of a node.</summary>

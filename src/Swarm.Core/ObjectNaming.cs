@@ -9,7 +9,7 @@ namespace Swarm.Core;
 public static class ObjectNaming
 {
     /// <summary>The label with the name of the stack that an object belongs to. <c>docker stack</c> uses the same label.</summary>
-    public const string StackLabel = "com.docker.stack.namespace";
+    internal const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>Gets the name of an object.</summary>
     /// <param name="o">The object.</param>

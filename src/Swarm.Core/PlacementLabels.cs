@@ -34,7 +34,7 @@ public static class PlacementLabels
     /// <summary>Validates the labels of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message contains the valid values.</exception>
-    public static void Validate(Annotations? annotations)
+    internal static void Validate(Annotations? annotations)
     {
         string strategy = LabelValues.Find(annotations, Strategy) ?? Spread;
         LabelValues.Require(strategy is Spread or BinPack, $"the label {Strategy} is \"{strategy}\": use {Spread} or {BinPack}");
@@ -47,20 +47,13 @@ public static class PlacementLabels
     /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
     /// <param name="task">The task.</param>
     /// <returns>False also for an unknown strategy. It is possible if a manager that does not know the labels created the service.</returns>
-    public static bool IsBinPacked(ApiTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
-    }
+    internal static bool IsBinPacked(ApiTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
 
     /// <summary>Gets the priority of the service of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The priority; 0 if the label is missing or invalid.</returns>
-    public static int GetPriority(ApiTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;
-    }
+    internal static int GetPriority(ApiTask task) =>
+        LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;
 
     private static int? ReadPriority(string text) =>
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int priority)

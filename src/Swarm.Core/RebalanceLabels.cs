@@ -12,7 +12,7 @@ public static class RebalanceLabels
     /// The label of a service that decides whether its tasks may move: <see cref="Never"/> or <see cref="Always"/>. Without the label, they
     /// move only if they use no files of their nodes.
     /// </summary>
-    public const string Service = "swarm.ext.v1.rebalance";
+    internal const string Service = "swarm.ext.v1.rebalance";
 
     /// <summary>The tasks never move. Use it if two tasks of a slot must not run at the same time.</summary>
     public const string Never = "never";
@@ -21,26 +21,23 @@ public static class RebalanceLabels
     public const string Always = "always";
 
     /// <summary>The label of a task that replaces a running task on another node. Its value is the id of the other task.</summary>
-    public const string Replaces = "swarm.ext.v1.replaces";
+    internal const string Replaces = "swarm.ext.v1.replaces";
 
     /// <summary>Gets the value of the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>
-    public static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
+    internal static string? Get(Annotations? annotations) => LabelValues.Find(annotations, Service);
 
     /// <summary>Gets the id of the running task that a task replaces.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The id. Empty for an ordinary task.</returns>
-    public static string GetReplaced(ApiTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";
-    }
+    internal static string GetReplaced(ApiTask task) =>
+        task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
-    public static void Validate(Annotations? annotations)
+    internal static void Validate(Annotations? annotations)
     {
         if (Get(annotations) is { } value and not (Never or Always))
         {

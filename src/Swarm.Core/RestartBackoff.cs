@@ -27,13 +27,13 @@ public static class RestartBackoff
     public const string MaxDelayLabel = "swarm.ext.v1.restart-max-delay";
 
     /// <summary>The label of a task with the number of restarts in a row before it. The first task of a slot does not have it.</summary>
-    public const string RestartsLabel = "swarm.ext.v1.restarts";
+    internal const string RestartsLabel = "swarm.ext.v1.restarts";
 
     /// <summary>The number of restarts in a row from which a task is in a crash loop.</summary>
-    public const int CrashLoopRestarts = 3;
+    internal const int CrashLoopRestarts = 3;
 
     /// <summary>The time that a task must run to end the row of restarts: 10 minutes.</summary>
-    public static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
+    internal static readonly TimeSpan HealthyTime = TimeSpan.FromMinutes(10);
 
     /// <summary>The longest maximum delay: 1 day.</summary>
     public static readonly TimeSpan LongestMaxDelay = TimeSpan.FromDays(1);
@@ -89,7 +89,7 @@ public static class RestartBackoff
     /// <summary>Gets the maximum delay of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The delay. Null if the delay does not grow, or if the label has an invalid value.</returns>
-    public static TimeSpan? GetMaxDelay(Annotations? annotations) =>
+    internal static TimeSpan? GetMaxDelay(Annotations? annotations) =>
         LabelValues.Find(annotations, MaxDelayLabel) is { } text
             ? LabelValues.ParseSeconds(text, ShortestMaxDelay, LongestMaxDelay)
             : null;
@@ -98,7 +98,7 @@ public static class RestartBackoff
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <param name="policy">The restart policy of the service, or null.</param>
     /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
-    public static void Validate(Annotations? annotations, RestartPolicy? policy)
+    internal static void Validate(Annotations? annotations, RestartPolicy? policy)
     {
         if (LabelValues.Find(annotations, MaxDelayLabel) is not { } text)
         {
@@ -120,7 +120,7 @@ public static class RestartBackoff
     /// <param name="maxDelay">The maximum delay, from 1 second to <see cref="LongestMaxDelay"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public static string Format(TimeSpan maxDelay)
+    internal static string Format(TimeSpan maxDelay)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(maxDelay, ShortestMaxDelay);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(maxDelay, LongestMaxDelay);
@@ -130,7 +130,7 @@ public static class RestartBackoff
     /// <summary>Creates the value of the label <see cref="RestartsLabel"/>.</summary>
     /// <param name="restarts">The number of restarts in a row.</param>
     /// <returns>The number as text.</returns>
-    public static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
+    internal static string Format(int restarts) => restarts.ToString(CultureInfo.InvariantCulture);
 
     // FNV-1a. The hash codes of .NET are different in each process.
     private static ulong Hash(string id)

@@ -22,7 +22,7 @@ public static class RuntimeNames
     /// The runtime that checks the networks of a node. The arguments of its work are the texts of <see cref="Swarm.Core.NetworkCheck"/>
     /// objects.
     /// </summary>
-    public const string NetworkCheck = "network-check";
+    internal const string NetworkCheck = "network-check";
 
     /// <summary>Gets the runtime that a task needs.</summary>
     /// <param name="spec">The spec of the task, or null.</param>
@@ -37,7 +37,7 @@ public static class RuntimeNames
     /// <summary>Gets the name of a runtime in the filters of services and tasks.</summary>
     /// <param name="spec">The spec of the tasks, or null.</param>
     /// <returns>"container", "attachment", or the kind of a generic task in lower case. Empty if there is no runtime.</returns>
-    public static string GetFilterName(TaskSpec? spec) => spec?.RuntimeCase switch
+    internal static string GetFilterName(TaskSpec? spec) => spec?.RuntimeCase switch
     {
         TaskSpec.RuntimeOneofCase.Container => "container",
         TaskSpec.RuntimeOneofCase.Attachment => "attachment",

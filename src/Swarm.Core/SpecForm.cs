@@ -16,8 +16,6 @@ public static class SpecForm
     /// <param name="stored">The spec that the cluster has. It does not change.</param>
     public static void Keep(ServiceSpec spec, ServiceSpec stored)
     {
-        ArgumentNullException.ThrowIfNull(spec);
-        ArgumentNullException.ThrowIfNull(stored);
         KeepTimes(spec.Update, stored.Update);
         KeepTimes(spec.Rollback, stored.Rollback);
         KeepOrder(spec.Endpoint?.Ports, stored.Endpoint?.Ports);
@@ -41,7 +39,6 @@ public static class SpecForm
     /// <returns>A copy that shares the other values with the spec.</returns>
     public static TaskSpec WithDefaults(TaskSpec spec)
     {
-        ArgumentNullException.ThrowIfNull(spec);
         TaskSpec filled = spec.ShallowCopy();
         filled.Placement ??= new Placement();
         ResourceRequirements resources = (spec.Resources ?? new ResourceRequirements()).ShallowCopy();

@@ -21,10 +21,10 @@ public static class StartOrder
     public const string Label = "swarm.ext.v1.start-after";
 
     /// <summary>Follows the name of a service that must have completed, for example <c>migration:completed</c>.</summary>
-    public const string CompletionSuffix = ":completed";
+    internal const string CompletionSuffix = ":completed";
 
     /// <summary>The maximum number of names.</summary>
-    public const int MaxServices = 20;
+    internal const int MaxServices = 20;
 
     /// <summary>Gets the services that must be ready first.</summary>
     /// <param name="annotations">The annotations of a service or task, or null.</param>
@@ -36,13 +36,13 @@ public static class StartOrder
     /// <param name="annotations">The annotations of a service, or null.</param>
     /// <param name="service">A name from <see cref="GetServices"/>.</param>
     /// <returns>True if the label has the name with <see cref="CompletionSuffix"/>.</returns>
-    public static bool MustComplete(Annotations? annotations, string service) =>
+    internal static bool MustComplete(Annotations? annotations, string service) =>
         LabelValues.Find(annotations, Label) is { } text && Split(text).Contains(service + CompletionSuffix, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
-    public static void Validate(Annotations? annotations)
+    internal static void Validate(Annotations? annotations)
     {
         if (LabelValues.Find(annotations, Label) is not { } text)
         {
@@ -61,11 +61,7 @@ public static class StartOrder
     /// <summary>Creates the value of the label.</summary>
     /// <param name="services">The names of the services.</param>
     /// <returns>The names, separated by commas.</returns>
-    public static string Format(IEnumerable<string> services)
-    {
-        ArgumentNullException.ThrowIfNull(services);
-        return string.Join(',', services);
-    }
+    internal static string Format(IEnumerable<string> services) => string.Join(',', services);
 
     private static string GetName(string entry) =>
         entry.EndsWith(CompletionSuffix, StringComparison.Ordinal) ? entry[..^CompletionSuffix.Length] : entry;

@@ -15,7 +15,7 @@ namespace Swarm.Core;
 public static class StopDelay
 {
     /// <summary>The name of the label. Its value is a number of seconds from 0 to 300, for example <c>2</c> or <c>0.5</c>.</summary>
-    public const string Label = "swarm.ext.v1.stop-delay";
+    internal const string Label = "swarm.ext.v1.stop-delay";
 
     /// <summary>The maximum: 5 minutes.</summary>
     public static readonly TimeSpan Max = TimeSpan.FromMinutes(5);
@@ -23,16 +23,12 @@ public static class StopDelay
     /// <summary>Gets the delay of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The delay. Zero if the service does not have the label, or if its value is invalid.</returns>
-    public static TimeSpan Get(ApiTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;
-    }
+    internal static TimeSpan Get(ApiTask task) => Find(task.ServiceAnnotations) is { } text ? TryParse(text) ?? TimeSpan.Zero : TimeSpan.Zero;
 
     /// <summary>Validates the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <exception cref="SwarmException">InvalidArgument: the label has an invalid value. The message contains the valid values.</exception>
-    public static void Validate(Annotations? annotations)
+    internal static void Validate(Annotations? annotations)
     {
         if (Find(annotations) is { } text && TryParse(text) is null)
         {
@@ -46,7 +42,7 @@ public static class StopDelay
     /// <param name="delay">The delay, from zero to <see cref="Max"/>.</param>
     /// <returns>The number of seconds.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The delay is out of range.</exception>
-    public static string Format(TimeSpan delay)
+    internal static string Format(TimeSpan delay)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(delay, Max);

@@ -20,26 +20,26 @@ public static class SwarmDefaults
     public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(5);
 
     /// <summary>The number of missed heartbeats after which a node counts as down.</summary>
-    public const int HeartbeatGraceMultiplier = 3;
+    internal const int HeartbeatGraceMultiplier = 3;
 
     /// <summary>The validity period of a node certificate.</summary>
     public static readonly TimeSpan NodeCertificateExpiry = TimeSpan.FromDays(90);
 
     /// <summary>The minimum validity period of a node certificate.</summary>
-    public static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
+    internal static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
 
     /// <summary>How long a replacement waits for the old task to stop.</summary>
-    public static readonly TimeSpan OldTaskStopTimeout = TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan OldTaskStopTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>How long an update monitors a new task for failures.</summary>
     public static readonly TimeSpan UpdateMonitor = TimeSpan.FromSeconds(5);
 
     /// <summary>The maximum size of a gRPC message, in bytes.</summary>
-    public const int MaxMessageSize = 4 * 1024 * 1024;
+    internal const int MaxMessageSize = 4 * 1024 * 1024;
 
     /// <summary>
     /// The label of a pending task that has the reason for programs: <c>REASON</c> or <c>REASON=NODES</c>. Several reasons are separated by
     /// commas. The status of the task has the reason as a text for people.
     /// </summary>
-    public const string WaitingLabel = "swarm.ext.v1.waiting";
+    internal const string WaitingLabel = "swarm.ext.v1.waiting";
 }

@@ -17,7 +17,7 @@ public static class SwarmId
     public const int RandomBytes = 17;
 
     /// <summary>The number of characters at the end of an id that can contain an ascending number.</summary>
-    public const int OrderLength = 8;
+    internal const int OrderLength = 8;
 
     /// <summary>Creates an id from random bytes.</summary>
     /// <param name="random">Exactly <see cref="RandomBytes"/> bytes, big-endian.</param>

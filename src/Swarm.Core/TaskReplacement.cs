@@ -16,11 +16,7 @@ public static class TaskReplacement
     /// <summary>Gets whether a task runs only until its replacement is ready to start.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if the task has the label.</returns>
-    public static bool IsBeingReplaced(this ApiTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return task.Annotations?.Labels.ContainsKey(Label) == true;
-    }
+    public static bool IsBeingReplaced(this ApiTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
 
     /// <summary>Adds or removes the label.</summary>
     /// <param name="task">The task.</param>
@@ -28,7 +24,6 @@ public static class TaskReplacement
     /// <returns>A copy of the task. <paramref name="task"/> does not change.</returns>
     public static ApiTask WithReplacement(this ApiTask task, bool isReplaced)
     {
-        ArgumentNullException.ThrowIfNull(task);
         Annotations before = task.Annotations ?? new Annotations();
         var labels = before.Labels.Where(static l => l.Key != Label).ToList();
         if (isReplaced)

@@ -9,7 +9,7 @@ public static class Timestamps
     /// <summary>Gets the current time for a message.</summary>
     /// <param name="time">The clock.</param>
     /// <returns>The time in UTC, in steps of 100 ns.</returns>
-    public static Timestamp GetTimestamp(TimeProvider time) => Timestamp.FromDateTimeOffset(time.GetUtcNow());
+    internal static Timestamp GetTimestamp(TimeProvider time) => Timestamp.FromDateTimeOffset(time.GetUtcNow());
 
     /// <summary>Converts the time in a message. Never throws, because a received message can contain an invalid time.</summary>
     /// <param name="timestamp">The value of a message field. Null if it is not set.</param>

@@ -28,7 +28,6 @@ public static class TraceLabel
     /// <param name="now">The time of the call.</param>
     public static void Set(IDictionary<string, string> labels, Activity? activity, DateTimeOffset now)
     {
-        ArgumentNullException.ThrowIfNull(labels);
         if (activity is { Recorded: true, IdFormat: ActivityIdFormat.W3C })
         {
             labels[Name] = string.Create(CultureInfo.InvariantCulture, $"{activity.Id} {now.ToUnixTimeSeconds()}");

@@ -12,7 +12,7 @@ namespace Swarm.Client;
 public sealed class BackupKey
 {
     /// <summary>The minimum length of a key: 12 bytes.</summary>
-    public const int MinBytes = 12;
+    internal const int MinBytes = 12;
 
     /// <summary>The maximum length of a key and of a key file: 4,096 bytes.</summary>
     public const int MaxBytes = 4096;

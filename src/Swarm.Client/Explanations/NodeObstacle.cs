@@ -11,5 +11,5 @@ namespace Swarm.Client;
 public sealed record NodeObstacle(string NodeId, string Node, PlacementReason Reason, string Text)
 {
     /// <summary>Gets whether the node meets the constraints of the task, but is not ready or not active.</summary>
-    public bool IsOnlyAway { get; init; }
+    internal bool IsOnlyAway { get; init; }
 }

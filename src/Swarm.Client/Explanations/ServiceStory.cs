@@ -77,7 +77,7 @@ public sealed record ServiceStory(
     /// <param name="now">The current time.</param>
     /// <param name="services">All services of the cluster, or null. See <see cref="Of"/>.</param>
     /// <returns>The story.</returns>
-    public static SlotStory OfTask(
+    internal static SlotStory OfTask(
         ApiTask task,
         Service? service,
         IReadOnlyCollection<ApiTask> tasks,
@@ -85,10 +85,6 @@ public sealed record ServiceStory(
         DateTimeOffset now,
         IReadOnlyCollection<Service>? services = null)
     {
-        ArgumentNullException.ThrowIfNull(task);
-        ArgumentNullException.ThrowIfNull(tasks);
-        ArgumentNullException.ThrowIfNull(nodes);
-
         // Each run of a job has its own story.
         IEnumerable<ApiTask> slot = tasks.Where(t => service is not null && t.ServiceId == task.ServiceId && t.Slot == task.Slot
             && t.GetRun() == task.GetRun() && (TaskNaming.HasSlotNumber(t, service) || t.NodeId == task.NodeId));

@@ -53,9 +53,8 @@ public static class ImageArchive
     /// <returns>64 hexadecimal digits.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
+    internal static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(path);
         var digest = new ImageDigest();
         JsonNode? manifest = null;
         await ReadAsync(path, async entry =>
@@ -86,10 +85,8 @@ public static class ImageArchive
     /// <returns>Completes when the copy is written.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    public static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
+    internal static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(path);
-        ArgumentNullException.ThrowIfNull(target);
         ImageReference parts = ImageReference.Parse(name);
         bool isRenamed = false;
         await using FileStream file = File.Create(target);

@@ -84,12 +84,9 @@ public sealed class ImageResolver : IDisposable
     /// <param name="cancellationToken">Cancels the requests.</param>
     /// <returns>The manifest.</returns>
     /// <exception cref="SwarmException">The errors of <see cref="ResolveAsync"/>.</exception>
-    public Task<ImageManifest> InspectAsync(
-        string image, RegistryCredentials? credentials = null, CancellationToken cancellationToken = default)
-    {
-        ArgumentNullException.ThrowIfNull(image);
-        return ReadAsync(image, ImageReference.Parse(image), credentials, readsConfig: true, cancellationToken);
-    }
+    internal Task<ImageManifest> InspectAsync(
+        string image, RegistryCredentials? credentials = null, CancellationToken cancellationToken = default) =>
+        ReadAsync(image, ImageReference.Parse(image), credentials, readsConfig: true, cancellationToken);
 
     /// <inheritdoc/>
     public void Dispose() => _client.Dispose();

@@ -16,7 +16,7 @@ namespace Swarm.Client;
 public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
 {
     /// <summary>The name of the service that exists during a check.</summary>
-    public const string ServiceName = "network-doctor";
+    internal const string ServiceName = "network-doctor";
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(300);
     private readonly TimeProvider _time = time ?? TimeProvider.System;

@@ -16,13 +16,13 @@ public static class JobRuns
     /// The label of a job with the number of runs whose tasks are kept, including the current run: from 1 to <see cref="MaxHistory"/>. The
     /// default is the task history limit of the cluster.
     /// </summary>
-    public const string HistoryLabel = "swarm.ext.v1.job-history";
+    internal const string HistoryLabel = "swarm.ext.v1.job-history";
 
     /// <summary>
     /// The label of the tasks with the slot 0 of a replicated job. Without this label, the slot 0 means that a task has no number, because it
     /// belongs to a global service.
     /// </summary>
-    public const string FirstSlotLabel = "swarm.ext.v1.first-slot";
+    internal const string FirstSlotLabel = "swarm.ext.v1.first-slot";
 
     /// <summary>The maximum number of runs to keep.</summary>
     public const int MaxHistory = 1_000;
@@ -63,11 +63,7 @@ public static class JobRuns
     /// <summary>Gets whether a task has the slot 0 of a replicated job. The tasks of global services also have the slot 0.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if 0 is the number of its slot.</returns>
-    public static bool HasFirstSlot(this ApiTask task)
-    {
-        ArgumentNullException.ThrowIfNull(task);
-        return task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
-    }
+    internal static bool HasFirstSlot(this ApiTask task) => task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
 
     /// <summary>
     /// Gets whether a job has started a run. A scheduled job has not, until its first time. A job from a backup has not, until it is
@@ -89,10 +85,8 @@ public static class JobRuns
     /// </summary>
     /// <param name="service">The job.</param>
     /// <returns>True until the job starts its next run.</returns>
-    public static bool HasCompletedBeforeBackup(Service service)
+    internal static bool HasCompletedBeforeBackup(Service service)
     {
-        ArgumentNullException.ThrowIfNull(service);
-
         // The first run has the number 0. So a job that waits for a later run has completed one.
         return !HasStarted(service) && service.GetRun() > 0;
     }
@@ -100,15 +94,14 @@ public static class JobRuns
     /// <summary>Creates the status of a job that has not started a run.</summary>
     /// <param name="run">The number of its next run. It is only larger than 0 if the previous run is complete.</param>
     /// <returns>The status.</returns>
-    public static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new Api.Objects.Version { Index = run } };
+    internal static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new Api.Objects.Version { Index = run } };
 
     /// <summary>Starts the next run of a job.</summary>
     /// <param name="service">The job.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The new status of the job. The caller must write it.</returns>
-    public static JobStatus StartNext(Service service, Timestamp now)
+    internal static JobStatus StartNext(Service service, Timestamp now)
     {
-        ArgumentNullException.ThrowIfNull(service);
         JobStatus status = CreateWaiting(HasStarted(service) ? service.GetRun() + 1 : service.GetRun());
         status.LastExecution = now;
         return status;
@@ -117,7 +110,7 @@ public static class JobRuns
     /// <summary>Gets the number of runs whose tasks are kept.</summary>
     /// <param name="annotations">The annotations of the job, or null.</param>
     /// <returns>The number, including the current run. Null if the job has no valid label.</returns>
-    public static int? GetHistory(Annotations? annotations)
+    internal static int? GetHistory(Annotations? annotations)
     {
         int? runs = LabelValues.Find(annotations, HistoryLabel) is { } text ? LabelValues.ParseNumber(text, MaxHistory) : null;
         return runs > 0 ? runs : null;
@@ -128,9 +121,8 @@ public static class JobRuns
     /// <exception cref="SwarmException">
     /// InvalidArgument: the label has an invalid value, or the service is not a job. The message contains the valid values.
     /// </exception>
-    public static void Validate(ServiceSpec spec)
+    internal static void Validate(ServiceSpec spec)
     {
-        ArgumentNullException.ThrowIfNull(spec);
         if (LabelValues.Find(spec.Annotations, HistoryLabel) is { } text)
         {
             LabelValues.Require(IsJob(spec), $"the label {HistoryLabel} is only for jobs: remove it");
@@ -143,7 +135,7 @@ public static class JobRuns
     /// <param name="runs">The number of runs, from 1 to <see cref="MaxHistory"/>.</param>
     /// <returns>The number as text.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is out of range.</exception>
-    public static string FormatHistory(int runs)
+    internal static string FormatHistory(int runs)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(runs, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(runs, MaxHistory);

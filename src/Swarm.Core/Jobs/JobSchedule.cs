@@ -15,24 +15,24 @@ public sealed class JobSchedule
     /// The label with the cron expression: minute, hour, day of the month, month and day of the week. Macros such as <c>@daily</c> are also
     /// valid. A field for seconds is not.
     /// </summary>
-    public const string ExpressionLabel = "swarm.ext.v1.cron";
+    internal const string ExpressionLabel = "swarm.ext.v1.cron";
 
     /// <summary>The label with the time zone of the expression, for example <c>Europe/Vienna</c>. Default: <c>UTC</c>.</summary>
-    public const string TimeZoneLabel = "swarm.ext.v1.cron-time-zone";
+    internal const string TimeZoneLabel = "swarm.ext.v1.cron-time-zone";
 
     /// <summary>
     /// The label with the rule for a previous run that has not ended: <c>skip</c> (default), <c>wait</c> or <c>replace</c>.
     /// </summary>
-    public const string OverlapLabel = "swarm.ext.v1.cron-overlap";
+    internal const string OverlapLabel = "swarm.ext.v1.cron-overlap";
 
     /// <summary>The label with the number of seconds that a run can start too late. After this time, it is skipped. Default: 300.</summary>
-    public const string DeadlineLabel = "swarm.ext.v1.cron-deadline";
+    internal const string DeadlineLabel = "swarm.ext.v1.cron-deadline";
 
     /// <summary>The default deadline: 5 minutes.</summary>
-    public static readonly TimeSpan DefaultDeadline = TimeSpan.FromMinutes(5);
+    internal static readonly TimeSpan DefaultDeadline = TimeSpan.FromMinutes(5);
 
     /// <summary>The longest deadline: 7 days.</summary>
-    public static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(7);
+    internal static readonly TimeSpan MaxDeadline = TimeSpan.FromDays(7);
 
     private const int MaxExpressionLength = 500;
 
@@ -81,9 +81,8 @@ public sealed class JobSchedule
     /// <summary>Validates the schedule of a service.</summary>
     /// <param name="spec">The spec of the service.</param>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message contains the valid values.</exception>
-    public static void Validate(ServiceSpec spec)
+    internal static void Validate(ServiceSpec spec)
     {
-        ArgumentNullException.ThrowIfNull(spec);
         if (Array.Find(Labels, l => LabelValues.Find(spec.Annotations, l) is not null) is not { } first)
         {
             return;
@@ -105,15 +104,13 @@ public sealed class JobSchedule
     /// <param name="overlap">The rule for a previous run that has not ended.</param>
     /// <param name="deadline">How much too late a run can start. Null means <see cref="DefaultDeadline"/>.</param>
     /// <exception cref="SwarmException">InvalidArgument: a value is invalid. The message contains the valid values.</exception>
-    public static void Write(
+    internal static void Write(
         Annotations annotations,
         string expression,
         string? timeZone = null,
         JobOverlap overlap = JobOverlap.Skip,
         TimeSpan? deadline = null)
     {
-        ArgumentNullException.ThrowIfNull(annotations);
-        ArgumentNullException.ThrowIfNull(expression);
         var labels = new Annotations { Labels = { [ExpressionLabel] = expression, [OverlapLabel] = Format(overlap) } };
         if (timeZone is not null)
         {

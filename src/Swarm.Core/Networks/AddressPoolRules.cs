@@ -14,10 +14,10 @@ public static class AddressPoolRules
     public const int DefaultSubnetSize = 24;
 
     /// <summary>The longest prefix of IPv4 subnets. Such a subnet has 8 addresses, and some of them are not for tasks.</summary>
-    public const int MaxSubnetSize = 29;
+    internal const int MaxSubnetSize = 29;
 
     /// <summary>The maximum number of pools.</summary>
-    public const int MaxPools = 64;
+    internal const int MaxPools = 64;
 
     private const int MinSubnetSize = 8;
 
@@ -30,13 +30,13 @@ public static class AddressPoolRules
     /// <summary>Gets whether the subnet of a new network only requests a size. Then the network gets a free subnet of this size.</summary>
     /// <param name="subnet">The requested subnet.</param>
     /// <returns>True if the subnet starts with the address 0, for example <c>0.0.0.0/26</c>.</returns>
-    public static bool IsSizeOnly(IPNetwork subnet) =>
+    internal static bool IsSizeOnly(IPNetwork subnet) =>
         subnet.BaseAddress.Equals(IPAddress.Any) || subnet.BaseAddress.Equals(IPAddress.IPv6Any);
 
     /// <summary>Gets whether the machines can route all addresses of a range.</summary>
     /// <param name="range">The range.</param>
     /// <returns>False if the range contains loopback, link-local, multicast or reserved addresses.</returns>
-    public static bool IsRoutable(IPNetwork range) => Array.TrueForAll(_unusable, r => !IpRanges.Overlap(r, range));
+    internal static bool IsRoutable(IPNetwork range) => Array.TrueForAll(_unusable, r => !IpRanges.Overlap(r, range));
 
     /// <summary>Checks the pools of a new cluster.</summary>
     /// <param name="pools">The IPv4 ranges, for example <c>10.20.0.0/16</c>. Each of them needs place for at least one subnet.</param>
@@ -44,9 +44,8 @@ public static class AddressPoolRules
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: a pool is not an IPv4 range, is too small, or overlaps with another pool.
     /// </exception>
-    public static void Validate(IReadOnlyList<string> pools, int subnetSize)
+    internal static void Validate(IReadOnlyList<string> pools, int subnetSize)
     {
-        ArgumentNullException.ThrowIfNull(pools);
         Require(pools.Count is > 0 and <= MaxPools, $"a cluster needs 1 to {MaxPools} address pools, but {pools.Count} were set");
         Require(
             subnetSize is >= MinSubnetSize and <= MaxSubnetSize,

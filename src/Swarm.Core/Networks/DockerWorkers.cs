@@ -24,7 +24,6 @@ public static class DockerWorkers
     /// <returns>False also for a node that has not described itself yet.</returns>
     public static bool IsDockerEngine(Node node)
     {
-        ArgumentNullException.ThrowIfNull(node);
         if (node.Description?.Engine is not { } engine || !engine.HasNetworkDriver(NetworkObjects.Overlay))
         {
             return false;
@@ -45,12 +44,9 @@ public static class DockerWorkers
     /// <summary>Gets whether a node of this project takes part in the gossip protocol. Then its networks also span Docker Engines.</summary>
     /// <param name="node">The node.</param>
     /// <returns>False for Docker Engines.</returns>
-    public static bool HasGossip(Node node)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        return !IsDockerEngine(node) && node.Description?.Engine is { } engine
+    public static bool HasGossip(Node node) =>
+        !IsDockerEngine(node) && node.Description?.Engine is { } engine
             && engine.Labels.TryGetValue(GossipLabel, out string? value) && value == "true";
-    }
 
     /// <summary>
     /// Gets the address at which a node listens on <see cref="GossipPort"/>, or will listen as soon as it has the network keys.

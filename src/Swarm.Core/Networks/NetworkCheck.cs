@@ -15,13 +15,10 @@ public sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
     /// <summary>Parses the text of a check.</summary>
     /// <param name="text">The result of <see cref="ToString"/>, for example <c>name web.front</c>.</param>
     /// <returns>The check. Null if the text has another format.</returns>
-    public static NetworkCheck? TryParse(string text)
-    {
-        ArgumentNullException.ThrowIfNull(text);
-        return text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known
+    public static NetworkCheck? TryParse(string text) =>
+        text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known
             ? new NetworkCheck(known, target)
             : null;
-    }
 
     /// <summary>Creates the text of the check.</summary>
     /// <returns>The kind and the target, for example <c>name web.front</c>.</returns>

@@ -15,14 +15,11 @@ public sealed record NetworkCheckResult(NetworkCheck Check, string Value, string
     /// <summary>Parses a line of output.</summary>
     /// <param name="line">The result of <see cref="ToString"/>.</param>
     /// <returns>The result. Null if the line has another format.</returns>
-    public static NetworkCheckResult? TryParse(string line)
-    {
-        ArgumentNullException.ThrowIfNull(line);
-        return line.Split(' ', 4) is [var kind, var target, var value, .. var error]
+    public static NetworkCheckResult? TryParse(string line) =>
+        line.Split(' ', 4) is [var kind, var target, var value, .. var error]
             && NetworkCheck.TryParse($"{kind} {target}") is { } check
             ? new NetworkCheckResult(check, value == NoValue ? "" : value, string.Concat(error))
             : null;
-    }
 
     /// <summary>Creates the line of output.</summary>
     /// <returns>For example <c>name web.front 10.0.1.2</c>, or <c>address 10.0.1.5 - no response</c>.</returns>

@@ -23,11 +23,8 @@ public static class NetworkDrivers
     /// <param name="node">The node.</param>
     /// <param name="driver">The name of the driver, for example <see cref="NetworkObjects.Overlay"/>.</param>
     /// <returns>False also for a node that has not described itself yet.</returns>
-    public static bool HasNetworkDriver(this Node node, string driver)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        return node.Description?.Engine is { } engine && engine.HasNetworkDriver(driver);
-    }
+    public static bool HasNetworkDriver(this Node node, string driver) =>
+        node.Description?.Engine is { } engine && engine.HasNetworkDriver(driver);
 
     /// <summary>Gets whether an engine description lists a network driver.</summary>
     /// <param name="engine">The description.</param>
@@ -35,8 +32,6 @@ public static class NetworkDrivers
     /// <returns>True if the driver is in the list.</returns>
     public static bool HasNetworkDriver(this EngineDescription engine, string driver)
     {
-        ArgumentNullException.ThrowIfNull(engine);
-
         // This runs for each node and task, and an enumerator would allocate memory.
         for (int i = 0; i < engine.Plugins.Count; i++)
         {

@@ -13,28 +13,28 @@ public static class NetworkObjects
     public const string Overlay = "overlay";
 
     /// <summary>The driver of the predefined network <c>host</c>: tasks use the network of their node.</summary>
-    public const string Host = "host";
+    internal const string Host = "host";
 
     /// <summary>The driver of the predefined network <c>bridge</c>: tasks use the default network of their node's engine.</summary>
-    public const string Bridge = "bridge";
+    internal const string Bridge = "bridge";
 
     /// <summary>The name of the network for published ports.</summary>
-    public const string Ingress = "ingress";
+    internal const string Ingress = "ingress";
 
     /// <summary>The label of the networks <c>host</c> and <c>bridge</c>. Its value is <c>true</c>.</summary>
-    public const string PredefinedLabel = "com.docker.swarm.predefined";
+    internal const string PredefinedLabel = "com.docker.swarm.predefined";
 
     /// <summary>
     /// The label of a network in a Docker Engine through which containers join a network of the cluster. Its value is the id of the network
     /// of the cluster.
     /// </summary>
-    public const string EngineNetworkLabel = "swarm.ext.v1.network.id";
+    internal const string EngineNetworkLabel = "swarm.ext.v1.network.id";
 
     /// <summary>The driver option with the VXLAN numbers of an allocated network, separated by commas: one for each IPv4 range.</summary>
-    public const string VxlanIdsOption = "com.docker.network.driver.overlay.vxlanid_list";
+    internal const string VxlanIdsOption = "com.docker.network.driver.overlay.vxlanid_list";
 
     /// <summary>The highest VXLAN number. The number has 24 bits, and 0 is not valid.</summary>
-    public const uint MaxVxlanId = (1 << 24) - 1;
+    internal const uint MaxVxlanId = (1 << 24) - 1;
 
     /// <summary>
     /// The address driver of networks whose addresses the managers select. Managers accept no other driver. The address driver of a Docker
@@ -43,13 +43,13 @@ public static class NetworkObjects
     public const string DefaultAddressDriver = "default";
 
     /// <summary>The driver option with the MTU in bytes.</summary>
-    public const string MtuOption = "com.docker.network.driver.mtu";
+    internal const string MtuOption = "com.docker.network.driver.mtu";
 
     /// <summary>The driver option that encrypts traffic between nodes. Docker only checks whether it exists.</summary>
-    public const string EncryptedOption = "encrypted";
+    internal const string EncryptedOption = "encrypted";
 
     /// <summary>The driver option for direct server return. Docker only checks whether it exists.</summary>
-    public const string DirectReturnOption = "dsr";
+    internal const string DirectReturnOption = "dsr";
 
     /// <summary>Gets the name of the driver.</summary>
     /// <param name="network">The network.</param>
@@ -75,19 +75,15 @@ public static class NetworkObjects
     /// <summary>Gets whether the network exists on each node separately, so that managers allocate no addresses for it.</summary>
     /// <param name="network">The network.</param>
     /// <returns>True for each driver except <see cref="Overlay"/>.</returns>
-    public static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
+    internal static bool IsNodeLocal(this Network network) => network.GetDriver() != Overlay;
 
     /// <summary>Gets whether two services cannot publish these ports at the same time.</summary>
     /// <param name="port">The port of one service. A published port of 0 has no conflicts.</param>
     /// <param name="other">The port of the other service.</param>
     /// <returns>False if both use host mode, because their tasks can run on different nodes.</returns>
-    public static bool ConflictsWith(this PortConfig port, PortConfig other)
-    {
-        ArgumentNullException.ThrowIfNull(port);
-        ArgumentNullException.ThrowIfNull(other);
-        return port.PublishedPort != 0 && port.PublishedPort == other.PublishedPort && port.Protocol == other.Protocol
+    internal static bool ConflictsWith(this PortConfig port, PortConfig other) =>
+        port.PublishedPort != 0 && port.PublishedPort == other.PublishedPort && port.Protocol == other.Protocol
             && (port.PublishMode == PortConfig.Types.PublishMode.Ingress || other.PublishMode == PortConfig.Types.PublishMode.Ingress);
-    }
 
     /// <summary>Gets the VXLAN number.</summary>
     /// <param name="network">The network.</param>
@@ -102,9 +98,8 @@ public static class NetworkObjects
     /// <summary>Gets the address ranges that were allocated.</summary>
     /// <param name="network">The network.</param>
     /// <returns>The ranges, in the order of the object. Empty if the network is not allocated.</returns>
-    public static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
+    internal static IReadOnlyList<IPNetwork> GetSubnets(this Network network)
     {
-        ArgumentNullException.ThrowIfNull(network);
         return
         [
             .. (network.Ipam?.Configs ?? []).Select(static c => c.Subnet)
@@ -117,12 +112,9 @@ public static class NetworkObjects
     /// <param name="network">The network.</param>
     /// <param name="name">The name of the option.</param>
     /// <returns>The value. Null if the network does not have the option.</returns>
-    public static string? GetOption(this Network network, string name)
-    {
-        ArgumentNullException.ThrowIfNull(network);
-        return network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested) ? requested
+    internal static string? GetOption(this Network network, string name) =>
+        network.Spec?.DriverConfig is { } spec && spec.Options.TryGetValue(name, out string? requested) ? requested
             : network.DriverState is { } state && state.Options.TryGetValue(name, out string? allocated) ? allocated : null;
-    }
 
     /// <summary>Parses an address as in network attachments, for example <c>10.0.1.4/24</c> or <c>10.0.1.4</c>.</summary>
     /// <param name="text">The text.</param>

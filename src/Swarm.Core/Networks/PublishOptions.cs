@@ -18,7 +18,7 @@ namespace Swarm.Core;
 public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress = null)
 {
     /// <summary>The first part of the labels. The target port and the protocol follow, for example <c>80-tcp</c>.</summary>
-    public const string LabelPrefix = "swarm.ext.v1.publish.";
+    internal const string LabelPrefix = "swarm.ext.v1.publish.";
 
     private const string Local = "local";
     private const string Address = "address=";
@@ -29,12 +29,9 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
     /// <summary>Gets the name of the label for a port. All publications of the same target port share their options.</summary>
     /// <param name="port">The port.</param>
     /// <returns>The name.</returns>
-    public static string LabelOf(PortConfig port)
-    {
-        ArgumentNullException.ThrowIfNull(port);
-        return string.Create(
+    internal static string LabelOf(PortConfig port) =>
+        string.Create(
             CultureInfo.InvariantCulture, $"{LabelPrefix}{port.TargetPort}-{port.Protocol.ToString().ToLowerInvariant()}");
-    }
 
     /// <summary>Gets the options of a port.</summary>
     /// <param name="service">The annotations of the service, or null.</param>
@@ -46,9 +43,8 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
     /// <summary>Parses the value of a label: <c>local</c>, <c>address=IP</c>, or both, separated by a comma.</summary>
     /// <param name="text">The value.</param>
     /// <returns>The options. Null if the value is invalid.</returns>
-    public static PublishOptions? TryParse(string text)
+    internal static PublishOptions? TryParse(string text)
     {
-        ArgumentNullException.ThrowIfNull(text);
         var options = new PublishOptions();
         foreach (string part in text.Split(',', StringSplitOptions.RemoveEmptyEntries))
         {

@@ -28,11 +28,8 @@ public static class UnpublishedPorts
     /// <param name="port">The published port.</param>
     /// <param name="protocol">The protocol, for example <c>tcp</c>, in any case.</param>
     /// <returns>The name.</returns>
-    public static string LabelOf(uint port, string protocol)
-    {
-        ArgumentNullException.ThrowIfNull(protocol);
-        return string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port}-{protocol.ToLowerInvariant()}");
-    }
+    public static string LabelOf(uint port, string protocol) =>
+        string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port}-{protocol.ToLowerInvariant()}");
 
     /// <summary>Gets why a published port does not work on a node.</summary>
     /// <param name="node">The node.</param>
@@ -41,11 +38,7 @@ public static class UnpublishedPorts
     /// What happened, then what to do, without the last full stop. <see cref="NoAddress"/> if the node does not have the address of the
     /// port. Empty if the node has reported no problem.
     /// </returns>
-    public static string GetReason(Node node, PortConfig port)
-    {
-        ArgumentNullException.ThrowIfNull(node);
-        ArgumentNullException.ThrowIfNull(port);
-        return node.Description?.Engine is { } engine
+    public static string GetReason(Node node, PortConfig port) =>
+        node.Description?.Engine is { } engine
             && engine.Labels.TryGetValue(LabelOf(port.PublishedPort, port.Protocol.ToString()), out string? reason) ? reason : "";
-    }
 }

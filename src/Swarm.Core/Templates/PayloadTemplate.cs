@@ -67,7 +67,7 @@ public sealed class PayloadTemplate
     /// <param name="getSecret">Gets a secret of the task by id.</param>
     /// <param name="getConfig">Gets a config of the task by id.</param>
     /// <returns>The template context.</returns>
-    public static TaskTemplate ForVariables(
+    internal static TaskTemplate ForVariables(
         ApiTask task, NodeDescription? node, Func<string, Secret> getSecret, Func<string, Config> getConfig) => new(task, node)
     {
         Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
@@ -80,17 +80,15 @@ public sealed class PayloadTemplate
     /// <summary>Checks a secret or config for which no task exists yet.</summary>
     /// <param name="data">The data.</param>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
-    public static void Validate(ByteString data) =>
+    internal static void Validate(ByteString data) =>
         new PayloadTemplate(null, null, static _ => ByteString.Empty, static _ => ByteString.Empty, static _ => "").Expand(data);
 
     /// <summary>Expands the data of a secret or config that is a template.</summary>
     /// <param name="data">The data. Binary data outside of {{…}} does not change.</param>
     /// <returns>The expanded data.</returns>
     /// <exception cref="FormatException">The template is invalid. The message contains the expression and its position.</exception>
-    public ByteString Expand(ByteString data)
+    internal ByteString Expand(ByteString data)
     {
-        ArgumentNullException.ThrowIfNull(data);
-
         // Each byte becomes one character. So binary data does not change.
         return ByteString.CopyFrom(_template.Expand(FromBytes(data)), Encoding.Latin1);
     }

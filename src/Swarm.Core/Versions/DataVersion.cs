@@ -15,10 +15,10 @@ namespace Swarm.Core;
 public readonly record struct DataVersion(string Name, int Number)
 {
     /// <summary>The label with the name of the first version.</summary>
-    public const string NameLabel = "swarm.ext.v1.version-of";
+    internal const string NameLabel = "swarm.ext.v1.version-of";
 
     /// <summary>The label with the number of the version: 2 or higher.</summary>
-    public const string NumberLabel = "swarm.ext.v1.version";
+    internal const string NumberLabel = "swarm.ext.v1.version";
 
     private const string Separator = ".v";
 
@@ -40,10 +40,9 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, as stored, in any order.</param>
     /// <returns>The versions, the oldest first.</returns>
-    public static IReadOnlyList<T> Sort<T>(IEnumerable<T> versions)
+    internal static IReadOnlyList<T> Sort<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
-        ArgumentNullException.ThrowIfNull(versions);
         T[] sorted = [.. versions.OrderBy(static v => Of(v.GetAnnotations()).Number)];
         if (sorted.Length < 2 || Of(sorted[0].GetAnnotations()).Number > 1)
         {
@@ -59,10 +58,9 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <typeparam name="T">Secret or config.</typeparam>
     /// <param name="versions">The versions of one secret or config, in any order. At least one.</param>
     /// <returns>The next version.</returns>
-    public static DataVersion GetNext<T>(IEnumerable<T> versions)
+    internal static DataVersion GetNext<T>(IEnumerable<T> versions)
         where T : class, IStoreObject
     {
-        ArgumentNullException.ThrowIfNull(versions);
         DataVersion highest = versions.Select(static v => Of(v.GetAnnotations())).MaxBy(static v => v.Number);
         return highest with { Number = highest.Number + 1 };
     }
@@ -71,7 +69,7 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <param name="name">The name, in any case.</param>
     /// <returns>True if the name belongs to the object.</returns>
-    public static bool IsNamed(Annotations? annotations, string name) =>
+    internal static bool IsNamed(Annotations? annotations, string name) =>
         string.Equals(annotations?.Name, name, StringComparison.OrdinalIgnoreCase)
         || string.Equals(Of(annotations).Name, name, StringComparison.OrdinalIgnoreCase);
 
@@ -91,12 +89,12 @@ public readonly record struct DataVersion(string Name, int Number)
     /// <summary>Gets the prefix of the names of all versions except the first.</summary>
     /// <param name="name">The name of the first version.</param>
     /// <returns>The prefix.</returns>
-    public static string GetNamePrefix(string name) => name + Separator;
+    internal static string GetNamePrefix(string name) => name + Separator;
 
     /// <summary>Checks whether the labels of a version match the name of its object.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>
     /// <returns>True also for an object without the labels.</returns>
-    public static bool IsValid(Annotations? annotations) =>
+    internal static bool IsValid(Annotations? annotations) =>
         annotations is null
         || (!annotations.Labels.ContainsKey(NameLabel) && !annotations.Labels.ContainsKey(NumberLabel))
         || (ReadLabels(annotations) is { } version && version.IsNameOf(annotations));

@@ -11,10 +11,10 @@ namespace Swarm.Core;
 public static class LatestVersions
 {
     /// <summary>The start of the label for a secret. The name of its first version follows. The value is <see cref="Value"/>.</summary>
-    public const string SecretPrefix = "swarm.ext.v1.secret.";
+    internal const string SecretPrefix = "swarm.ext.v1.secret.";
 
     /// <summary>The start of the label for a config. The name of its first version follows. The value is <see cref="Value"/>.</summary>
-    public const string ConfigPrefix = "swarm.ext.v1.config.";
+    internal const string ConfigPrefix = "swarm.ext.v1.config.";
 
     /// <summary>The value of the labels.</summary>
     public const string Value = "latest";
@@ -53,16 +53,13 @@ public static class LatestVersions
     /// <summary>Gets whether a label of a service belongs to this setting.</summary>
     /// <param name="label">The name of the label.</param>
     /// <returns>True for the labels of secrets and configs.</returns>
-    public static bool IsLabel(string label)
-    {
-        ArgumentNullException.ThrowIfNull(label);
-        return label.StartsWith(SecretPrefix, StringComparison.Ordinal) || label.StartsWith(ConfigPrefix, StringComparison.Ordinal);
-    }
+    internal static bool IsLabel(string label) =>
+        label.StartsWith(SecretPrefix, StringComparison.Ordinal) || label.StartsWith(ConfigPrefix, StringComparison.Ordinal);
 
     /// <summary>Validates the labels of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <exception cref="SwarmException">InvalidArgument: a label has an invalid name or value. The message says what is valid.</exception>
-    public static void Validate(Annotations? annotations)
+    internal static void Validate(Annotations? annotations)
     {
         if (annotations is null)
         {

@@ -29,7 +29,6 @@ public static class ServiceRevisions
     /// <returns>The id. Null if the resource has an unexpected name.</returns>
     public static string? GetServiceId(Resource resource)
     {
-        ArgumentNullException.ThrowIfNull(resource);
         string name = resource.Annotations?.Name ?? "";
         int end = name.LastIndexOf('.');
         return name.StartsWith(Kind + ".", StringComparison.Ordinal) && end > Kind.Length ? name[(Kind.Length + 1)..end] : null;
@@ -40,7 +39,6 @@ public static class ServiceRevisions
     /// <returns>The revision. Null if the resource does not contain a revision.</returns>
     public static ServiceRevision? Read(Resource resource)
     {
-        ArgumentNullException.ThrowIfNull(resource);
         try
         {
             return resource.Payload is { } payload && payload.TryUnpack(out ServiceRevision revision) && revision.Number > 0
@@ -58,8 +56,6 @@ public static class ServiceRevisions
     /// <returns>The revisions, ordered by number. One of them has the current spec: see <see cref="FindCurrent"/>.</returns>
     public static IReadOnlyList<ServiceRevision> Complete(Service service, IEnumerable<ServiceRevision> stored)
     {
-        ArgumentNullException.ThrowIfNull(service);
-        ArgumentNullException.ThrowIfNull(stored);
         List<ServiceRevision> all = [.. stored.OrderBy(static r => r.Number)];
 
         // After a rollback, the previous spec is newer than the current spec.
@@ -81,23 +77,15 @@ public static class ServiceRevisions
     /// <param name="service">The service.</param>
     /// <param name="history">The history, from <see cref="Complete"/>.</param>
     /// <returns>The revision. Null if the history does not belong to this version of the service.</returns>
-    public static ServiceRevision? FindCurrent(Service service, IReadOnlyList<ServiceRevision> history)
-    {
-        ArgumentNullException.ThrowIfNull(service);
-        ArgumentNullException.ThrowIfNull(history);
-        return Find(history, Redact(service.Spec), service.SpecVersion?.Index ?? 0);
-    }
+    public static ServiceRevision? FindCurrent(Service service, IReadOnlyList<ServiceRevision> history) =>
+        Find(history, Redact(service.Spec), service.SpecVersion?.Index ?? 0);
 
     /// <summary>Finds the revision with the previous spec of a service. A rollback without a number returns to it.</summary>
     /// <param name="service">The service.</param>
     /// <param name="history">The history, from <see cref="Complete"/>.</param>
     /// <returns>The revision. Null if the service has no previous spec.</returns>
-    public static ServiceRevision? FindPrevious(Service service, IReadOnlyList<ServiceRevision> history)
-    {
-        ArgumentNullException.ThrowIfNull(service);
-        ArgumentNullException.ThrowIfNull(history);
-        return service.PreviousSpec is { } previous ? Find(history, Redact(previous), service.PreviousSpecVersion?.Index ?? 0) : null;
-    }
+    public static ServiceRevision? FindPrevious(Service service, IReadOnlyList<ServiceRevision> history) =>
+        service.PreviousSpec is { } previous ? Find(history, Redact(previous), service.PreviousSpecVersion?.Index ?? 0) : null;
 
     /// <summary>
     /// Removes the parts of a spec that the history must not contain: the credentials for registries, and the trace of the call that wrote

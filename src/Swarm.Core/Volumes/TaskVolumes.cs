@@ -13,7 +13,7 @@ namespace Swarm.Core;
 public static class TaskVolumes
 {
     /// <summary>The label with the volumes of a task that is not a container: <c>ID=SOURCE</c>, separated by commas.</summary>
-    public const string Label = "swarm.ext.v1.volumes";
+    internal const string Label = "swarm.ext.v1.volumes";
 
     /// <summary>The first characters of a source that is a group of volumes.</summary>
     public const string GroupPrefix = "group:";
@@ -50,10 +50,8 @@ public static class TaskVolumes
     /// <param name="task">The task. It does not change.</param>
     /// <param name="volumes">The volumes, in the order of <see cref="GetRequests"/>.</param>
     /// <returns>The copy.</returns>
-    public static ApiTask WithSelectedVolumes(this ApiTask task, IReadOnlyList<VolumeAttachment> volumes)
+    internal static ApiTask WithSelectedVolumes(this ApiTask task, IReadOnlyList<VolumeAttachment> volumes)
     {
-        ArgumentNullException.ThrowIfNull(task);
-        ArgumentNullException.ThrowIfNull(volumes);
         if (task.Spec?.RuntimeCase == TaskSpec.RuntimeOneofCase.Container)
         {
             return task.WithVolumes(volumes);

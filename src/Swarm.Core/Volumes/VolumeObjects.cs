@@ -35,10 +35,8 @@ public static class VolumeObjects
     /// <param name="volume">The volume. It does not change.</param>
     /// <param name="problem">The reason. Empty removes the label.</param>
     /// <returns>A copy, or the volume itself if nothing changes.</returns>
-    public static Volume WithProblem(this Volume volume, string problem)
+    internal static Volume WithProblem(this Volume volume, string problem)
     {
-        ArgumentNullException.ThrowIfNull(volume);
-        ArgumentNullException.ThrowIfNull(problem);
         if (volume.GetProblem() == problem)
         {
             return volume;
@@ -59,9 +57,8 @@ public static class VolumeObjects
     /// <param name="volume">The volume.</param>
     /// <param name="nodeId">The id of the node.</param>
     /// <returns>The status. Null if the node does not use the volume.</returns>
-    public static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)
+    internal static VolumePublishStatus? FindStatus(this Volume volume, string nodeId)
     {
-        ArgumentNullException.ThrowIfNull(volume);
         foreach (VolumePublishStatus status in volume.PublishStatus)
         {
             if (status.NodeId == nodeId)
@@ -78,9 +75,8 @@ public static class VolumeObjects
     /// <param name="nodeId">The id of the node.</param>
     /// <param name="status">The new status. Null removes it.</param>
     /// <returns>The copy.</returns>
-    public static Volume WithStatus(this Volume volume, string nodeId, VolumePublishStatus? status)
+    internal static Volume WithStatus(this Volume volume, string nodeId, VolumePublishStatus? status)
     {
-        ArgumentNullException.ThrowIfNull(volume);
         List<VolumePublishStatus> statuses = [.. volume.PublishStatus];
         int at = statuses.FindIndex(s => s.NodeId == nodeId);
         if (at >= 0 && status is not null)
@@ -103,10 +99,7 @@ public static class VolumeObjects
     /// <param name="accessible">The parts in which the volume is available. Empty means everywhere.</param>
     /// <param name="node">The position of the node. Null if the plugin on the node did not report it.</param>
     /// <returns>True if one of the parts contains the node.</returns>
-    public static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node)
-    {
-        ArgumentNullException.ThrowIfNull(accessible);
-        return node is null || accessible.Count == 0 || accessible.Any(part =>
+    internal static bool IsAccessible(IReadOnlyList<Topology> accessible, Topology? node) =>
+        node is null || accessible.Count == 0 || accessible.Any(part =>
             part.Segments.All(s => node.Segments.TryGetValue(s.Key, out string? value) && value == s.Value));
-    }
 }

@@ -31,7 +31,7 @@ public sealed class StackDeployOptions
     /// Gets the names of secrets that are created, but never changed. Use this for generated values, which the programs of the stack already
     /// know. The names start with the name of the stack. Default: none.
     /// </summary>
-    public ISet<string> KeptSecrets { get; } = new HashSet<string>(StringComparer.Ordinal);
+    internal ISet<string> KeptSecrets { get; } = new HashSet<string>(StringComparer.Ordinal);
 
     /// <summary>
     /// Gets or sets the receiver of each change. The deployment continues when <c>Report</c> returns. Default: none.

@@ -13,10 +13,10 @@ namespace Swarm.Specs;
 public static class SpecValidator
 {
     /// <summary>The size limit for the data of a secret, in bytes: 500 KiB. The data must be smaller.</summary>
-    public const int SecretBytesLimit = 500 * 1024;
+    internal const int SecretBytesLimit = 500 * 1024;
 
     /// <summary>The size limit for the data of a config, in bytes: 1000 KiB. The data must be smaller.</summary>
-    public const int ConfigBytesLimit = 1000 * 1024;
+    internal const int ConfigBytesLimit = 1000 * 1024;
 
     /// <summary>Validates the spec of a service.</summary>
     /// <param name="spec">The spec.</param>
@@ -64,12 +64,7 @@ public static class SpecValidator
     /// <param name="secrets">The secrets of the service, by id.</param>
     /// <param name="configs">The configs of the service, by id.</param>
     /// <exception cref="SwarmException">A value is missing. The reason is the id of <see cref="SpecRules.Template"/>.</exception>
-    public static void ValidateTemplates(
-        ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs)
-    {
-        ArgumentNullException.ThrowIfNull(spec);
-        ArgumentNullException.ThrowIfNull(secrets);
-        ArgumentNullException.ThrowIfNull(configs);
+    internal static void ValidateTemplates(
+        ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs) =>
         TemplateValidator.Data(spec, secrets, configs);
-    }
 }
