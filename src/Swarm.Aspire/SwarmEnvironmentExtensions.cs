@@ -46,3 +46,7 @@ public static class SwarmEnvironmentExtensions
         return builder.WithAnnotation(new SwarmServiceAnnotation(configure));
     }
 }
+
+/// <summary>Changes the service of a resource in the Compose file.</summary>
+/// <param name="Configure">Receives the service, in the format of Compose files.</param>
+internal sealed record SwarmServiceAnnotation(Action<JsonObject> Configure) : IResourceAnnotation;

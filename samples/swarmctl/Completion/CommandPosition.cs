@@ -131,3 +131,8 @@ internal sealed class CommandPosition
 
     private Command? FindCommand(string word) => Command.Subcommands.FirstOrDefault(c => c.Name == word || c.Aliases.Contains(word));
 }
+
+/// <summary>A word that can follow on a command line.</summary>
+/// <param name="Value">The word.</param>
+/// <param name="Description">One line for shells that show descriptions. Can be empty.</param>
+internal readonly record struct CompletionWord(string Value, string Description);

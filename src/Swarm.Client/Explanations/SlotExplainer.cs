@@ -20,7 +20,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     /// <returns>True if the slot has a task that must run, is stopping, or ended and is not replaced.</returns>
     public static bool IsCurrent(List<ApiTask> slot) =>
         slot.Exists(static t => t.DesiredState <= TaskState.Complete || !t.ObservedState().IsTerminal())
-        || (ServiceFailures.EndedByItself(slot[^1]) && LimitOf(slot) is not null);
+        || (ServiceFailures.EndedByItself(slot[^1]) && ServiceFailures.LimitOf(slot) is not null);
 
     /// <summary>Creates the story of a slot.</summary>
     /// <param name="slot">The tasks of the slot, oldest first. At least one.</param>
@@ -125,16 +125,9 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             return (SlotCondition.Stopped, $"{end}, because it is no longer needed");
         }
 
-        return LimitOf(slot) is { } limit
+        return ServiceFailures.LimitOf(slot) is { } limit
             ? (SlotCondition.Stopped, $"{end}, and is not restarted, because {limit}{reason}")
             : (SlotCondition.Waiting, $"{end}, and does not have a replacement yet{reason}");
-    }
-
-    private static string? LimitOf(List<ApiTask> slot)
-    {
-        ApiTask newest = slot[^1];
-        int ends = slot.Count(t => ServiceFailures.EndedByItself(t) && Equals(t.SpecVersion, newest.SpecVersion));
-        return ServiceFailures.LimitOf(newest, ends);
     }
 
     private string DescribePending(ApiTask task, IReadOnlyList<NodeObstacle> obstacles)
@@ -190,5 +183,50 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             ? task.Slot.ToString(CultureInfo.InvariantCulture)
             : nodes.NameOf(task.NodeId);
         return service is null ? TaskNaming.Name(task) : $"{service.Spec.Annotations?.Name}.{slot}";
+    }
+}
+
+/// <summary>Finds out whether a task waits for a service that cannot become ready without a user. Pure.</summary>
+/// <param name="services">All services of the cluster. Null if they are unknown.</param>
+/// <param name="tasks">All tasks of the cluster.</param>
+internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IReadOnlyCollection<ApiTask> tasks)
+{
+    /// <summary>Finds the first service that does not become ready.</summary>
+    /// <param name="names">The names of the services that must be ready first.</param>
+    /// <returns>The service with its problem, to follow "waits for". The advice solves it. Null if there is no such service.</returns>
+    public (string Problem, string Advice)? Find(IReadOnlyList<string> names)
+    {
+        foreach (string name in services is null ? [] : names)
+        {
+            Service? other = services!.FirstOrDefault(s => string.Equals(ObjectNaming.GetName(s), name, StringComparison.OrdinalIgnoreCase));
+            if (other is null)
+            {
+                return ($"service {name}, which does not exist", $"Create the service {name}, or select other services with --start-after");
+            }
+
+            if (Explain(other, name) is { } found)
+            {
+                return found;
+            }
+        }
+
+        return null;
+    }
+
+    private (string Problem, string Advice)? Explain(Service other, string name)
+    {
+        ServiceProgress progress = ServiceProgress.Of(other, [.. tasks.Where(t => t.ServiceId == other.Id)]);
+        return progress switch
+        {
+            { IsJob: true, Phase: ServicePhase.Stopped } =>
+                ($"job {name}, which has failed: {progress.Reason}",
+                    $"Correct the job {name}, and run it again with \"swarmctl service update {name} --force\""),
+            { IsJob: false, Running: 0, Phase: ServicePhase.Stopped } =>
+                ($"service {name}, which has stopped: {progress.Reason}",
+                    $"Correct the service {name}, and start it again with \"swarmctl service update {name} --force\""),
+            { IsJob: false, Running: 0 } when other.Spec?.Replicated is { Replicas: 0 } =>
+                ($"service {name}, which has 0 replicas", $"Start the service {name} with \"swarmctl service scale {name}=1\""),
+            _ => null,
+        };
     }
 }

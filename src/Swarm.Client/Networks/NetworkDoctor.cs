@@ -78,13 +78,12 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
     private async Task<NetworkSnapshot> ReadStateAsync(CancellationToken cancellationToken)
     {
         IReadOnlyList<Cluster> clusters = await client.Clusters.ListAsync(cancellationToken: cancellationToken);
-        uint port = clusters.Count > 0 ? clusters[0].VXLANUDPPort : 0;
         return new NetworkSnapshot(
             await client.Nodes.ListAsync(cancellationToken: cancellationToken),
             await client.Networks.ListAsync(cancellationToken: cancellationToken),
             await client.Services.ListAsync(cancellationToken: cancellationToken),
             await client.Tasks.ListAsync(cancellationToken: cancellationToken),
-            port > 0 ? port : DataPath.DefaultPort);
+            DataPath.GetPort(clusters.Count > 0 ? clusters[0] : null));
     }
 
     private async Task<IReadOnlyList<NodeCheckResults>> RunChecksAsync(

@@ -83,9 +83,9 @@ internal static class ServiceFailures
                 continue;
             }
 
-            int ends = slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, newest.SpecVersion));
-            if (LimitOf(newest, ends) is { } limit)
+            if (LimitOf(slot) is { } limit)
             {
+                int ends = CountEnds(slot);
                 string what = newest.ObservedState() == TaskState.Complete ? "ended" : "failed";
                 string times = ends > 1 ? string.Create(CultureInfo.InvariantCulture, $" {ends} times") : "";
                 string reason = TaskReasons.Of(newest);
@@ -107,15 +107,12 @@ internal static class ServiceFailures
             : "";
     }
 
-    /// <summary>Gets the setting that prevents the restart of a task.</summary>
-    /// <param name="task">A task that ended by itself.</param>
-    /// <param name="ends">The number of tasks of this slot with the same spec that ended by themselves.</param>
-    /// <returns>The setting. Null if the task is restarted.</returns>
-    public static string? LimitOf(ApiTask task, int ends) => task.Spec?.Restart switch
+    /// <summary>Says why the newest task of a slot is not restarted. Null if it is restarted.</summary>
+    public static string? LimitOf(List<ApiTask> slot) => slot[^1].Spec?.Restart switch
     {
         { Condition: Condition.None } => "its restart condition is 'none'",
-        { Condition: Condition.OnFailure } when task.ObservedState() == TaskState.Complete => "its restart condition is 'on-failure'",
-        { MaxAttempts: > 0 and var max } when (ulong)ends > max =>
+        { Condition: Condition.OnFailure } when slot[^1].ObservedState() == TaskState.Complete => "its restart condition is 'on-failure'",
+        { MaxAttempts: > 0 and var max } when (ulong)CountEnds(slot) > max =>
             string.Create(CultureInfo.InvariantCulture, $"the maximum is {max} {(max == 1 ? "restart" : "restarts")}"),
         _ => null,
     };
@@ -142,4 +139,6 @@ internal static class ServiceFailures
             .ThenByDescending(static t => t.DesiredState)
             .ThenBy(static t => t.Id, StringComparer.Ordinal)
             .ToList());
+
+    private static int CountEnds(List<ApiTask> slot) => slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
 }

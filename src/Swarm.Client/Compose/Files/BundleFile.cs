@@ -6,13 +6,13 @@ internal static class BundleFile
 {
     private const string Extension = ".dab";
 
-    private static readonly Shape _port = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _port = Shapes.Keys(new()
     {
         ["Port"] = Shapes.Number,
         ["Protocol"] = Shapes.OneOf("tcp", "udp"),
     });
 
-    private static readonly Shape _service = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _service = Shapes.Keys(new()
     {
         ["Image"] = Shapes.Text,
         ["Command"] = Shapes.Texts,
@@ -25,7 +25,7 @@ internal static class BundleFile
         ["Networks"] = Shapes.Texts,
     });
 
-    private static readonly Shape _bundle = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _bundle = Shapes.Keys(new()
     {
         ["Version"] = Shapes.OneOf("0.1", "v0.1"),
         ["Services"] = Shapes.Named(static (node, scope) => Convert((ComposeMap)_service(node, scope)!)),

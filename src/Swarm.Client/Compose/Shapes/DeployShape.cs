@@ -6,7 +6,7 @@ namespace Swarm.Compose;
 /// <summary>The form of the section <c>deploy</c> of a service.</summary>
 internal static class DeployShape
 {
-    private static readonly Shape _update = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _update = Shapes.Keys(new()
     {
         ["parallelism"] = Shapes.Number,
         ["delay"] = Shapes.Duration,
@@ -16,21 +16,21 @@ internal static class DeployShape
         ["order"] = Shapes.OneOf("stop-first", "start-first"),
     });
 
-    private static readonly Shape _resources = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _resources = Shapes.Keys(new()
     {
-        ["limits"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["limits"] = Shapes.Keys(new()
         {
             ["cpus"] = Shapes.Value(SpecText.ParseCpus),
             ["memory"] = Shapes.Bytes,
             ["pids"] = Shapes.Value(ComposeText.ParseSigned),
         }),
-        ["reservations"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["reservations"] = Shapes.Keys(new()
         {
             ["cpus"] = Shapes.Value(SpecText.ParseCpus),
             ["memory"] = Shapes.Bytes,
-            ["generic_resources"] = Shapes.List(Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+            ["generic_resources"] = Shapes.List(Shapes.Keys(new()
             {
-                ["discrete_resource_spec"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+                ["discrete_resource_spec"] = Shapes.Keys(new()
                 {
                     ["kind"] = Shapes.Text,
                     ["value"] = Shapes.Number,
@@ -40,7 +40,7 @@ internal static class DeployShape
         }),
     });
 
-    private static readonly Shape _restart = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _restart = Shapes.Keys(new()
     {
         ["condition"] = Shapes.OneOf("none", "on-failure", "any"),
         ["delay"] = Shapes.Duration,
@@ -48,10 +48,10 @@ internal static class DeployShape
         ["window"] = Shapes.Duration,
     });
 
-    private static readonly Shape _placement = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _placement = Shapes.Keys(new()
     {
         ["constraints"] = Shapes.Texts,
-        ["preferences"] = Shapes.List(Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["preferences"] = Shapes.List(Shapes.Keys(new()
         {
             ["spread"] = CheckSpread,
         })),
@@ -59,7 +59,7 @@ internal static class DeployShape
     });
 
     /// <summary>The complete section.</summary>
-    public static readonly Shape Section = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    public static readonly Shape Section = Shapes.Keys(new()
     {
         ["mode"] = Shapes.OneOf("replicated", "global", "replicated-job", "global-job"),
         ["replicas"] = Shapes.Number,

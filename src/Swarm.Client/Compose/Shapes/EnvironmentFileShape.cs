@@ -9,7 +9,7 @@ namespace Swarm.Compose;
 /// </summary>
 internal static class EnvironmentFileShape
 {
-    private static readonly Shape _file = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _file = Shapes.Keys(new()
     {
         ["path"] = Shapes.Text,
         ["required"] = Shapes.Flag,

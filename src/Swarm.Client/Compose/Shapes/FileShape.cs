@@ -6,7 +6,7 @@ namespace Swarm.Compose;
 /// <summary>The form of a complete Compose file: its services, and the objects that they use.</summary>
 internal static class FileShape
 {
-    private static readonly Shape _externalName = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal) { ["name"] = Shapes.Text });
+    private static readonly Shape _externalName = Shapes.Keys(new() { ["name"] = Shapes.Text });
 
     private static readonly Shape _external = static (node, scope) => node is ComposeMap ? _externalName(node, scope) : Shapes.Flag(node, scope);
 
@@ -21,11 +21,11 @@ internal static class FileShape
         ["enable_ipv4"] = Shapes.Ignored("tasks always have an IPv4 address"),
         ["enable_ipv6"] = Shapes.Flag,
         ["labels"] = Shapes.Labels,
-        ["ipam"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["ipam"] = Shapes.Keys(new()
         {
             ["driver"] = Shapes.Text,
             ["options"] = Shapes.Ignored("the cluster itself selects the addresses"),
-            ["config"] = Shapes.List(Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+            ["config"] = Shapes.List(Shapes.Keys(new()
             {
                 ["subnet"] = Shapes.Value(NetworkText.ParseSubnet),
                 ["ip_range"] = Shapes.Value(NetworkText.ParseSubnet),
@@ -62,14 +62,14 @@ internal static class FileShape
         ["labels"] = Shapes.Labels,
     });
 
-    private static readonly Shape _include = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _include = Shapes.Keys(new()
     {
         ["path"] = Shapes.Texts,
         ["project_directory"] = _path,
         ["env_file"] = Shapes.Texts,
     });
 
-    private static readonly Shape _file = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _file = Shapes.Keys(new()
     {
         // Only old versions of Docker need this key.
         ["version"] = static (_, _) => null,

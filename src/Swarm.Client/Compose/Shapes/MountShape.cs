@@ -22,32 +22,32 @@ internal static partial class MountShape
 
     private static readonly string[] _propagations = ["rprivate", "private", "rshared", "shared", "rslave", "slave"];
 
-    private static readonly Shape _fields = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _fields = Shapes.Keys(new()
     {
         ["type"] = Shapes.OneOf("volume", "bind", "tmpfs", "npipe", "cluster", "image"),
         ["source"] = Shapes.Text,
         ["target"] = Shapes.Text,
         ["read_only"] = Shapes.Flag,
         ["consistency"] = Shapes.OneOf("default", "consistent", "cached", "delegated"),
-        ["bind"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["bind"] = Shapes.Keys(new()
         {
             ["propagation"] = Shapes.OneOf(_propagations),
             ["create_host_path"] = Shapes.Flag,
             ["recursive"] = Shapes.OneOf("enabled", "disabled", "writable", "readonly"),
             ["selinux"] = Shapes.Ignored("use security_opt, such as label=type:TYPE"),
         }),
-        ["volume"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["volume"] = Shapes.Keys(new()
         {
             ["nocopy"] = Shapes.Flag,
             ["subpath"] = Shapes.Text,
             ["labels"] = Shapes.Labels,
         }),
-        ["tmpfs"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["tmpfs"] = Shapes.Keys(new()
         {
             ["size"] = Shapes.Bytes,
             ["mode"] = Shapes.Mode(ComposeText.MaxMode),
         }),
-        ["image"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal) { ["subpath"] = Shapes.Text }),
+        ["image"] = Shapes.Keys(new() { ["subpath"] = Shapes.Text }),
         ["cluster"] = static (_, _) => null,
     });
 

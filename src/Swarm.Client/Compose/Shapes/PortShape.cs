@@ -13,7 +13,7 @@ internal static class PortShape
         ? new ComposeList(list.At, [.. list.Items.SelectMany(i => Read(i, scope))], list.Merge)
         : throw node.Expected("a list");
 
-    private static readonly Shape _fields = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _fields = Shapes.Keys(new()
     {
         ["target"] = Shapes.Number,
         ["published"] = ReadPublished,

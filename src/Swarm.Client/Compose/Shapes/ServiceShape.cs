@@ -6,7 +6,7 @@ namespace Swarm.Compose;
 /// <summary>The form of a service.</summary>
 internal static class ServiceShape
 {
-    private static readonly Shape _file = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _file = Shapes.Keys(new()
     {
         ["source"] = Shapes.Text,
         ["target"] = Shapes.Text,
@@ -15,7 +15,7 @@ internal static class ServiceShape
         ["mode"] = Shapes.Mode(ComposeText.MaxPermissions),
     });
 
-    private static readonly Shape _healthCheck = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _healthCheck = Shapes.Keys(new()
     {
         // A text is a shell command.
         ["test"] = static (node, scope) => node is ComposeScalar
@@ -28,13 +28,13 @@ internal static class ServiceShape
         ["disable"] = Shapes.Flag,
     });
 
-    private static readonly Shape _limit = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _limit = Shapes.Keys(new()
     {
         ["soft"] = Shapes.Value(ComposeText.ParseSigned),
         ["hard"] = Shapes.Value(ComposeText.ParseSigned),
     });
 
-    private static readonly Shape _network = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _network = Shapes.Keys(new()
     {
         ["aliases"] = Shapes.Texts,
         ["driver_opts"] = Shapes.Labels,
@@ -47,20 +47,20 @@ internal static class ServiceShape
         ["gw_priority"] = Shapes.Ignored("the node selects the gateway"),
     });
 
-    private static readonly Shape _dependency = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _dependency = Shapes.Keys(new()
     {
         ["condition"] = Shapes.OneOf("service_started", "service_healthy", "service_completed_successfully"),
         ["required"] = Shapes.Flag,
         ["restart"] = Shapes.Ignored("a service continues while another service restarts"),
     });
 
-    private static readonly Shape _extends = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _extends = Shapes.Keys(new()
     {
         ["service"] = Shapes.Text,
         ["file"] = Shapes.Text,
     });
 
-    private static readonly Shape _process = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+    private static readonly Shape _process = Shapes.Keys(new()
     {
         ["command"] = Shapes.Words,
         ["running_when_listening"] = Shapes.Flag,
@@ -97,12 +97,12 @@ internal static class ServiceShape
         ["dns_opt"] = Shapes.Texts,
         ["extra_hosts"] = ReadHosts,
         ["healthcheck"] = _healthCheck,
-        ["logging"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["logging"] = Shapes.Keys(new()
         {
             ["driver"] = Shapes.Text,
             ["options"] = Shapes.Labels,
         }),
-        ["credential_spec"] = Shapes.Keys(new Dictionary<string, Shape>(StringComparer.Ordinal)
+        ["credential_spec"] = Shapes.Keys(new()
         {
             ["file"] = Shapes.Text,
             ["registry"] = Shapes.Text,

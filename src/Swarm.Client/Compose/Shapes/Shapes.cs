@@ -112,7 +112,7 @@ internal static class Shapes
     /// <param name="keys">The form of the value of each key.</param>
     /// <returns>The form.</returns>
     /// <remarks>Keys that start with <c>x-</c> are valid everywhere. They stay as they are.</remarks>
-    public static Shape Keys(IReadOnlyDictionary<string, Shape> keys) => (node, scope) =>
+    public static Shape Keys(Dictionary<string, Shape> keys) => (node, scope) =>
     {
         ComposeMap map = RequireMap(node);
         var entries = new List<ComposeEntry>(map.Entries.Count);
@@ -205,5 +205,34 @@ internal static class Shapes
         }
 
         return pairs;
+    }
+}
+
+/// <summary>
+/// Checks a value, and brings it into its long form. Compose files have short forms for many values, for example <c>8080:80</c> for a port.
+/// After this step, each value has only one form. So files can be merged, and only one form must be converted to a spec.
+/// </summary>
+/// <param name="node">The value, without variables. It is not null.</param>
+/// <param name="scope">The surroundings of the file.</param>
+/// <returns>The long form. Null removes the key.</returns>
+/// <exception cref="Swarm.Core.SwarmException">The value is not valid. The message starts with its place.</exception>
+internal delegate ComposeNode? Shape(ComposeNode node, ComposeScope scope);
+
+/// <summary>Creates the error for keys that Compose files do not have. Most of them are spelling mistakes.</summary>
+internal static class UnknownKeys
+{
+    private const int MaxDifference = 2;
+
+    /// <summary>Creates the error.</summary>
+    /// <param name="unknown">The unknown keys of one mapping. At least one.</param>
+    /// <param name="known">The keys that the mapping can have.</param>
+    /// <returns>The error. The caller must throw it.</returns>
+    public static SwarmException Reject(IReadOnlyList<ComposeEntry> unknown, IEnumerable<string> known)
+    {
+        string key = unknown[0].Key;
+        string? similar = EditDistance.FindSimilar(key, known, MaxDifference);
+        string advice = similar is null ? "" : $": use {similar}";
+        string others = string.Join(", ", unknown.Skip(1).Select(static e => $"{e.Key} in line {e.At.Line}"));
+        return ComposeRules.UnknownKey.Rejection(unknown[0].At, advice + (others.Length > 0 ? $". More unknown keys: {others}" : ""));
     }
 }

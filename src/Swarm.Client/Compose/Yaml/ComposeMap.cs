@@ -117,3 +117,9 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
         return With(path[0], below.WithDefault(value, path[1..]));
     }
 }
+
+/// <summary>A key of a mapping, and its value. Immutable.</summary>
+/// <param name="Key">The key.</param>
+/// <param name="At">The place of the key.</param>
+/// <param name="Value">The value.</param>
+internal sealed record ComposeEntry(string Key, ComposePosition At, ComposeNode Value);

@@ -87,6 +87,71 @@ public sealed partial class ServiceBuilder
     /// <exception cref="ArgumentOutOfRangeException">The time is out of range.</exception>
     public ServiceBuilder StopDelay(TimeSpan delay) => Label(Core.StopDelay.Label, Core.StopDelay.Format(delay));
 
+    /// <summary>Starts a job at planned times, and not when it is created or changed.</summary>
+    /// <param name="expression">
+    /// The cron expression: minute, hour, day of the month, month and day of the week. Example: <c>30 3 * * *</c> for each day at 3:30.
+    /// Macros such as <c>@hourly</c> are also valid.
+    /// </param>
+    /// <param name="timeZone">The time zone, for example <c>Europe/Vienna</c>. Null means UTC.</param>
+    /// <param name="overlap">What happens if the previous run has not ended. Default: the planned run is skipped.</param>
+    /// <param name="deadline">
+    /// How much too late a run can start, for example after a failure of all managers: from 1 second to 7 days. Null means 5 minutes.
+    /// </param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="InvalidOperationException">The service is not a job.</exception>
+    /// <exception cref="SwarmException">A value is invalid. The message contains the valid values.</exception>
+    public ServiceBuilder Schedule(
+        string expression, string? timeZone = null, JobOverlap overlap = JobOverlap.Skip, TimeSpan? deadline = null)
+    {
+        RequireJob();
+        JobSchedule.Write(_spec.Annotations ??= new Annotations(), expression, timeZone, overlap, deadline);
+        return this;
+    }
+
+    /// <summary>Sets the number of runs of a job whose tasks and logs are kept.</summary>
+    /// <param name="runs">The number, including the current run: from 1 to 1,000. Default: the task history limit of the cluster.</param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentOutOfRangeException">The number is out of range.</exception>
+    /// <exception cref="InvalidOperationException">The service is not a job.</exception>
+    public ServiceBuilder KeepRuns(int runs)
+    {
+        RequireJob();
+        return Label(JobRuns.HistoryLabel, JobRuns.FormatHistory(runs));
+    }
+
+    /// <summary>
+    /// Updates the service when there is a new version of a secret that it uses. Otherwise the service keeps the version that it has.
+    /// </summary>
+    /// <param name="name">The name of the first version, for example <c>password</c>.</param>
+    /// <param name="follow">False to keep the current version. Default: true.</param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentException">The name is empty.</exception>
+    public ServiceBuilder FollowSecret(string name, bool follow = true) => Follow(ResourceType.Secret, name, follow);
+
+    /// <summary>
+    /// Updates the service when there is a new version of a config that it uses. Otherwise the service keeps the version that it has.
+    /// </summary>
+    /// <param name="name">The name of the first version, for example <c>nginx.conf</c>.</param>
+    /// <param name="follow">False to keep the current version. Default: true.</param>
+    /// <returns>This builder.</returns>
+    /// <exception cref="ArgumentException">The name is empty.</exception>
+    public ServiceBuilder FollowConfig(string name, bool follow = true) => Follow(ResourceType.Config, name, follow);
+
+    /// <summary>
+    /// Sets whether running tasks may move to another node when an operator requests equal nodes. A move starts the new task before the old
+    /// task stops.
+    /// </summary>
+    /// <param name="allowed">
+    /// True: always. False: never, for example if two tasks of a slot must not run at the same time. Null, which is the default: only if
+    /// the tasks use no files of their nodes.
+    /// </param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder Rebalance(bool? allowed)
+    {
+        (_spec.Annotations ??= new Annotations()).Labels.Remove(RebalanceLabels.Service);
+        return allowed is { } value ? Label(RebalanceLabels.Service, value ? RebalanceLabels.Always : RebalanceLabels.Never) : this;
+    }
+
     private ServiceBuilder Restart(Condition condition, TimeSpan? delay, int? maxAttempts, TimeSpan? window)
     {
         RestartPolicy policy = TaskSpec.Restart ??= new RestartPolicy();
@@ -104,4 +169,19 @@ public sealed partial class ServiceBuilder
     }
 
     private static Duration? ToDuration(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
+
+    private void RequireJob()
+    {
+        if (!JobRuns.IsJob(_spec))
+        {
+            throw new InvalidOperationException("Only a job has runs. Create it with Service.ReplicatedJob or Service.GlobalJob.");
+        }
+    }
+
+    private ServiceBuilder Follow(ResourceType type, string name, bool follow)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(name);
+        (_spec.Annotations ??= new Annotations()).Labels.Remove(LatestVersions.GetLabel(type, name));
+        return follow ? Label(LatestVersions.GetLabel(type, name), LatestVersions.Value) : this;
+    }
 }

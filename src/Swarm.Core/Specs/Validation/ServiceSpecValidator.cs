@@ -19,7 +19,7 @@ internal static class ServiceSpecValidator
         SpecRules.SpecPresent.Require(spec is not null, "service");
         CommonValidator.SpecSize(spec!, "service");
         CommonValidator.ServiceName(spec!.Annotations);
-        PlacementValidator.Labels(spec.Annotations);
+        Label(SpecRules.PlacementLabel, () => PlacementLabels.Validate(spec.Annotations));
         EndpointValidator.Labels(spec.Annotations);
         Labels(spec);
         SpecRules.ServiceMode.Require(spec.ModeCase != ServiceSpec.ModeOneofCase.None);

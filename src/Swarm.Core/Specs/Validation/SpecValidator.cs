@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -29,12 +30,37 @@ public static class SpecValidator
     /// <summary>Validates the spec of a secret.</summary>
     /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
-    public static void Validate(SecretSpec? spec) => DataSpecValidator.Secret(spec);
+    public static void Validate(SecretSpec? spec)
+    {
+        SpecRules.SpecPresent.Require(spec is not null, "secret");
+        CommonValidator.SecretName(spec!.Annotations);
+        Version(spec.Annotations);
+        CommonValidator.Driver(spec.Driver);
+        CommonValidator.Driver(spec.Templating);
+        if (spec.Driver is { } driver)
+        {
+            SpecRules.SecretDriverData.Require(spec.Data.IsEmpty, driver.Name);
+            SpecRules.TemplatingLanguage.Require(
+                spec.Templating is null || spec.Templating.Name == PayloadTemplate.Language, "secret", spec.Templating?.Name);
+            return;
+        }
+
+        Data(spec.Data, "secret", SecretBytesLimit);
+        TemplateValidator.Data(spec.Data, spec.Templating, "secret");
+    }
 
     /// <summary>Validates the spec of a config.</summary>
     /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
-    public static void Validate(ConfigSpec? spec) => DataSpecValidator.Config(spec);
+    public static void Validate(ConfigSpec? spec)
+    {
+        SpecRules.SpecPresent.Require(spec is not null, "config");
+        CommonValidator.SecretName(spec!.Annotations);
+        Version(spec.Annotations);
+        CommonValidator.Driver(spec.Templating);
+        Data(spec.Data, "config", ConfigBytesLimit);
+        TemplateValidator.Data(spec.Data, spec.Templating, "config");
+    }
 
     /// <summary>Validates the spec of a network.</summary>
     /// <param name="spec">The spec.</param>
@@ -44,17 +70,60 @@ public static class SpecValidator
     /// <summary>Validates the spec of a cluster volume.</summary>
     /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
-    public static void Validate(VolumeSpec? spec) => VolumeSpecValidator.Validate(spec);
+    public static void Validate(VolumeSpec? spec)
+    {
+        SpecRules.SpecPresent.Require(spec is not null, "volume");
+        CommonValidator.SpecSize(spec!, "volume");
+        CommonValidator.SecretName(spec!.Annotations);
+        SpecRules.VolumeDriver.Require(spec.Driver is { Name.Length: > 0 });
+        SpecRules.VolumeAccess.Require(spec.AccessMode is not null);
+        SpecRules.VolumeAccessType.Require(spec.AccessMode!.AccessTypeCase != VolumeAccessMode.AccessTypeOneofCase.None);
+        CommonValidator.Known(spec.AccessMode.Scope, "volume scope");
+        CommonValidator.Known(spec.AccessMode.Sharing, "volume sharing");
+        CommonValidator.Known(spec.Availability, "volume availability");
+        SpecRules.VolumeGroup.Require(spec.Group.Length == 0 || SwarmNames.IsSecretName(spec.Group), spec.Group);
+        CapacityRange size = spec.CapacityRange ?? new CapacityRange();
+        bool isRange = size.RequiredBytes >= 0 && (size.LimitBytes == 0 || size.LimitBytes >= size.RequiredBytes);
+        SpecRules.VolumeCapacity.Require(isRange, size.RequiredBytes, size.LimitBytes);
+        foreach (VolumeSecret secret in spec.Secrets)
+        {
+            SpecRules.SecretReference.Require(secret.Key.Length > 0, "secret", "no key provided");
+            SpecRules.SecretReference.Require(secret.Secret.Length > 0, "secret", "no ID provided");
+        }
+    }
 
     /// <summary>Validates the spec of a node.</summary>
     /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
-    public static void Validate(NodeSpec? spec) => NodeSpecValidator.Validate(spec);
+    public static void Validate(NodeSpec? spec)
+    {
+        SpecRules.SpecPresent.Require(spec is not null, "node");
+        CommonValidator.SpecSize(spec!, "node");
+        CommonValidator.Known(spec!.Availability, "availability");
+        CommonValidator.Known(spec.DesiredRole, "role");
+        CommonValidator.Known(spec.Membership, "membership");
+    }
 
     /// <summary>Validates the spec of a cluster.</summary>
     /// <param name="spec">The spec.</param>
     /// <exception cref="SwarmException">The spec violates a rule. <see cref="SwarmException.Reason"/> is the id of the rule.</exception>
-    public static void Validate(ClusterSpec? spec) => ClusterSpecValidator.Validate(spec);
+    public static void Validate(ClusterSpec? spec)
+    {
+        SpecRules.SpecPresent.Require(spec is not null, "cluster");
+        SpecRules.ClusterCertificateExpiry.Require(
+            CommonValidator.ToTimeSpan(spec!.CaConfig?.NodeCertExpiry, "certificate expiry") is not { } expiry
+            || expiry >= SwarmDefaults.MinNodeCertificateExpiry);
+        SpecRules.ClusterHeartbeat.Require(
+            CommonValidator.ToTimeSpan(spec.Dispatcher?.HeartbeatPeriod, "heartbeat period") is not { Ticks: < 0 });
+        foreach (ExternalCA authority in spec.CaConfig?.ExternalCas ?? [])
+        {
+            SpecRules.ClusterExternalCa.Require(
+                authority.Protocol == ExternalCA.Types.CAProtocol.Cfssl
+                && Uri.TryCreate(authority.Url, UriKind.Absolute, out Uri? address)
+                && address.Scheme == Uri.UriSchemeHttps,
+                authority.Url);
+        }
+    }
 
     /// <summary>
     /// Checks that a service has all values that the templates in its secrets and configs use. Example: a config contains
@@ -67,4 +136,10 @@ public static class SpecValidator
     internal static void ValidateTemplates(
         ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs) =>
         TemplateValidator.Data(spec, secrets, configs);
+
+    private static void Version(Annotations annotations) => SpecRules.DataVersionLabels.Require(
+        DataVersion.IsValid(annotations), annotations.Name, DataVersion.NameLabel, DataVersion.NumberLabel);
+
+    private static void Data(ByteString data, string kind, int limit) =>
+        SpecRules.DataSize.Require(data.Length > 0 && data.Length < limit, kind, limit);
 }

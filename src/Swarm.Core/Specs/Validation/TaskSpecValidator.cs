@@ -1,11 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core;
 
 namespace Swarm.Specs;
 
 /// <summary>Validates task specs, without access to the store.</summary>
 internal static class TaskSpecValidator
 {
+    private const long MinNanoCpus = 1_000_000;
+
+    private const long MinMemoryBytes = 4 * 1024 * 1024;
+
+    private const double NanosPerCpu = 1e9;
+
     /// <summary>Rejects a spec that violates a rule.</summary>
     /// <param name="spec">The task spec of a service.</param>
     /// <param name="acceptNames">True to accept secrets and configs without ids.</param>
@@ -13,9 +20,14 @@ internal static class TaskSpecValidator
     public static void Validate(TaskSpec? spec, bool acceptNames)
     {
         SpecRules.SpecPresent.Require(spec is not null, "task");
-        ResourcesValidator.Validate(spec!.Resources);
+        Amounts(spec!.Resources?.Limits);
+        Amounts(spec.Resources?.Reservations);
         Restart(spec.Restart);
-        PlacementValidator.Validate(spec.Placement);
+        foreach (string expression in spec.Placement?.Constraints ?? [])
+        {
+            SpecRules.Constraint.Require(PlacementConstraint.TryParse(expression, out _, out string? error), error, expression);
+        }
+
         foreach (ResourceReference reference in spec.ResourceReferences)
         {
             SpecRules.ResourceReference.Require(
@@ -47,5 +59,24 @@ internal static class TaskSpecValidator
         CommonValidator.Known(policy.Condition, "restart-condition");
         SpecRules.RestartDelay.Require(CommonValidator.ToTimeSpan(policy.Delay, "restart-delay") is not { Ticks: < 0 });
         SpecRules.RestartWindow.Require(CommonValidator.ToTimeSpan(policy.Window, "restart-window") is not { Ticks: < 0 });
+    }
+
+    private static void Amounts(Resources? resources)
+    {
+        if (resources is null)
+        {
+            return;
+        }
+
+        SpecRules.CpuFloor.Require(
+            resources.NanoCpus == 0 || resources.NanoCpus >= MinNanoCpus, resources.NanoCpus / NanosPerCpu);
+        SpecRules.MemoryFloor.Require(
+            resources.MemoryBytes == 0 || resources.MemoryBytes >= MinMemoryBytes, resources.MemoryBytes);
+        foreach (GenericResource resource in resources.Generic)
+        {
+            DiscreteGenericResource? count = resource.DiscreteResourceSpec;
+            SpecRules.GenericResource.Require(
+                count is { Kind.Length: > 0, Value: >= 1 }, count?.Kind ?? resource.NamedResourceSpec?.Kind ?? "(none)");
+        }
     }
 }
