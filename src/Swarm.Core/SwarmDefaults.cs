@@ -2,7 +2,7 @@
 namespace Swarm.Core;
 
 /// <summary>Defaults and limits that several packages use. The values are the same as in SwarmKit.</summary>
-public static class SwarmDefaults
+public static partial class SwarmDefaults
 {
     /// <summary>The name of the cluster object. There is only one.</summary>
     public const string ClusterName = "default";
@@ -15,18 +15,6 @@ public static class SwarmDefaults
 
     /// <summary>The number of finished tasks to keep for each slot, or for each node of a global service.</summary>
     public const long TaskHistoryRetentionLimit = 5;
-
-    /// <summary>The time between two heartbeats of a worker.</summary>
-    public static readonly TimeSpan HeartbeatPeriod = TimeSpan.FromSeconds(5);
-
-    /// <summary>The number of missed heartbeats after which a node counts as down.</summary>
-    internal const int HeartbeatGraceMultiplier = 3;
-
-    /// <summary>The validity period of a node certificate.</summary>
-    public static readonly TimeSpan NodeCertificateExpiry = TimeSpan.FromDays(90);
-
-    /// <summary>The minimum validity period of a node certificate.</summary>
-    internal static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
 
     /// <summary>How long a replacement waits for the old task to stop.</summary>
     internal static readonly TimeSpan OldTaskStopTimeout = TimeSpan.FromMinutes(1);

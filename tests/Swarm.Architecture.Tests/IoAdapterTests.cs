@@ -20,8 +20,8 @@ public sealed partial class IoAdapterTests
 
     private static readonly string[] AdapterFiles =
     [
-        "src/Swarm.Core/SystemIdGenerator.cs",
-        "src/Swarm.Core/ThreadPoolMailbox.cs",
+        "src/Swarm.Core/Ids/SystemIdGenerator.cs",
+        "src/Swarm.Core/Mailboxes/ThreadPoolMailbox.cs",
         "src/Swarm.Networking/Namespaces/NetworkNamespace.cs",
         "src/Swarm.Raft/Driver/RaftWorkQueue.cs",
         "src/Swarm.Raft/Storage/Encryption/SystemRandomBytes.cs",

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Core.Tests;
+using Swarm.Core;
+
+namespace Swarm.Client.Tests.Explanations;
 
 public sealed class EditDistanceTests
 {

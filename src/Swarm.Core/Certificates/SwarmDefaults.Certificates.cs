@@ -1,0 +1,12 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Core;
+
+// How long the certificates of nodes are valid.
+public static partial class SwarmDefaults
+{
+    /// <summary>The validity period of a node certificate.</summary>
+    public static readonly TimeSpan NodeCertificateExpiry = TimeSpan.FromDays(90);
+
+    /// <summary>The minimum validity period of a node certificate.</summary>
+    internal static readonly TimeSpan MinNodeCertificateExpiry = TimeSpan.FromHours(1);
+}
