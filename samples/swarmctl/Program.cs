@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Client;
+using Swarm.Samples.Swarmctl;
 
 using ImageResolver? images = ImageFlags.NeedRegistry(args) ? new ImageResolver(TimeSpan.FromSeconds(5)) : null;
 if (images is null)

@@ -113,7 +113,7 @@ internal static class ClusterCommands
         return cli.CreateCommand("ls", "List clusters", flags.Symbols, async run =>
         {
             IReadOnlyList<Cluster> clusters = await run.Client.Clusters.ListAsync(cancellationToken: run.Cancellation);
-            run.PrintList(flags, clusters, static c => c.Id, () => TextTable.Of(clusters, ("ID", static c => c.Id), ("Name", static c => c.Name)));
+            run.PrintList(flags, clusters, static c => c.Id, () => TextTable.Of(clusters, ("ID", static c => c.Id), ("Name", ObjectNaming.GetName)));
         });
     }
 

@@ -80,7 +80,7 @@ internal static class NetworkCommands
             run.PrintList(flags, networks, static n => n.Id, () => TextTable.Of(
                 networks,
                 ("ID", static n => n.Id),
-                ("Name", static n => n.Name),
+                ("Name", ObjectNaming.GetName),
                 ("Driver", static n => n.GetDriver()),
                 ("Attachable", static n => n.Spec is { Attachable: true } ? "yes" : "no")));
         });

@@ -153,7 +153,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
                 ("ID", static v => v.Id),
                 ("Name", static v => v.Name),
                 ("Created", v => Human.Ago(v.Meta?.CreatedAt, run.Now)),
-                ("Services", v => string.Join(", ", GetUsers(services, v).Select(static s => s.Name).Order(StringComparer.Ordinal)))));
+                ("Services", v => string.Join(", ", GetUsers(services, v).Select(ObjectNaming.GetName).Order(StringComparer.Ordinal)))));
         });
     }
 
@@ -161,7 +161,7 @@ internal abstract class DataCommands<T, TSpec, TFilters>(Cli cli, string kind, R
     private async Task RequireUnusedAsync(Invocation run, string name, IReadOnlyList<T> versions)
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
-        string[] users = [.. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {s.Name} uses {v.Name}"))];
+        string[] users = [.. versions.SelectMany(v => GetUsers(services, v).Select(s => $"service {ObjectNaming.GetName(s)} uses {v.Name}"))];
         Cli.Require(
             users.Length == 0,
             $"{kind} {name} is in use, so none of its {versions.Count} versions was removed: {string.Join(", ", users)}. "

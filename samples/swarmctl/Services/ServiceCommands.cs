@@ -183,7 +183,7 @@ internal static class ServiceCommands
         return TextTable.Of(
                 services,
                 ("ID", static s => s.Id),
-                ("Name", static s => s.Name),
+                ("Name", ObjectNaming.GetName),
                 ("Image", static s => TaskWork.GetName(s.Spec?.Task)),
                 ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus())))
             .AddColumn("Mode", services.Select(ModeOf), isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated))

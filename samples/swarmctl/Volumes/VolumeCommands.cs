@@ -55,7 +55,7 @@ internal static class VolumeCommands
             run.PrintList(flags, volumes, static v => v.Id, () => TextTable.Of(
                 volumes,
                 ("ID", static v => v.Id),
-                ("Name", static v => v.Name),
+                ("Name", ObjectNaming.GetName),
                 ("Group", static v => v.Spec?.Group ?? ""),
                 ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
                 ("Availability", static v => Wire.Name(v.Spec?.Availability ?? default)),
@@ -129,7 +129,7 @@ internal static class VolumeCommands
             Cli.Require(run.Get(availability) is not null, "nothing to change: add --availability active, pause or drain");
             Volume volume = await run.Client.Volumes.ResolveAsync(run.Get(id), run.Cancellation);
             await run.Client.Volumes.UpdateAsync(
-                volume.Id, spec => spec.Availability = run.Result.GetWord<VolumeSpec.Types.VolumeAvailability>(availability)!.Value, run.Cancellation);
+                volume.Id, spec => spec.Availability = run.Result.GetWord<Api.VolumeSpec.Types.VolumeAvailability>(availability)!.Value, run.Cancellation);
             run.Output.WriteLine(run.Get(id));
         });
     }

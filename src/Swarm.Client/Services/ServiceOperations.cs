@@ -27,7 +27,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         _references = new ReferenceResolver(calls);
     }
 
-    /// <summary>Gets a service. <see cref="ResolveAsync"/> also accepts a name.</summary>
+    /// <summary>Gets a service. <see cref="ObjectOperations{T, TFilters}.ResolveAsync"/> also accepts a name.</summary>
     /// <param name="id">The id of the service.</param>
     /// <param name="insertDefaults">True to replace missing values in the spec with their defaults.</param>
     /// <param name="cancellationToken">Cancels the call.</param>

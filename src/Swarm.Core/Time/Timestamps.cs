@@ -6,11 +6,6 @@ namespace Swarm.Core;
 /// <summary>Converts between .NET times and the times in messages.</summary>
 public static class Timestamps
 {
-    /// <summary>Gets the current time for a message.</summary>
-    /// <param name="time">The clock.</param>
-    /// <returns>The time in UTC, in steps of 100 ns.</returns>
-    internal static Timestamp GetTimestamp(TimeProvider time) => Timestamp.FromDateTimeOffset(time.GetUtcNow());
-
     /// <summary>Converts the time in a message. Never throws, because a received message can contain an invalid time.</summary>
     /// <param name="timestamp">The value of a message field. Null if it is not set.</param>
     /// <returns>The time. Null if it is not set or invalid.</returns>

@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
 
-namespace Swarm.Client.Tests.Logs;
+namespace Swarm.Client.Tests;
 
 /// <summary>Tests the order of the lines of <c>service logs</c>.</summary>
 public sealed class LogSorterTests
