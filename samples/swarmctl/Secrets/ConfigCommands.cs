@@ -5,7 +5,7 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>What <c>swarmctl config</c> has in addition to the commands for all data: it shows the data.</summary>
+/// <summary>The commands <c>swarmctl config …</c>. Only configs show their data.</summary>
 internal sealed class ConfigCommands(Cli cli)
     : DataCommands<Config, ConfigSpec, ListConfigsRequest.Types.Filters>(cli, "config", ResourceType.Config, "1000 KiB")
 {

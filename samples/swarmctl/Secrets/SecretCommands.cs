@@ -6,7 +6,7 @@ using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
 
-/// <summary>What <c>swarmctl secret</c> has in addition to the commands for all data: drivers.</summary>
+/// <summary>The commands <c>swarmctl secret …</c>. Only secrets can have a driver.</summary>
 internal sealed class SecretCommands(Cli cli)
     : DataCommands<Secret, SecretSpec, ListSecretsRequest.Types.Filters>(cli, "secret", ResourceType.Secret, "500 KiB")
 {
