@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Swarm.Core;
 
 namespace Swarm.Rpc.Tls;
 
@@ -56,6 +57,11 @@ internal sealed class WriteErrorInterceptor : Interceptor
             try
             {
                 await work;
+            }
+            catch (SwarmException e)
+            {
+                // ClientSslStream throws this while a write is in progress.
+                throw new RpcException(new Status(RpcErrors.ToStatusCode(e.Code), e.Message, e));
             }
             catch (Exception e) when (e is IOException or HttpRequestException or ObjectDisposedException)
             {
