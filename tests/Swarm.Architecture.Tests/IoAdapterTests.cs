@@ -25,7 +25,7 @@ public sealed partial class IoAdapterTests
         "src/Swarm.Networking/Namespaces/NetworkNamespace.cs",
         "src/Swarm.Raft/Driver/RaftWorkQueue.cs",
         "src/Swarm.Raft/Storage/Encryption/SystemRandomBytes.cs",
-        "src/Swarm.Rpc/Security/OperatingSystemCertificateIssuer.cs",
+        "src/Swarm.Rpc/Security/Issuers/OperatingSystemCertificateIssuer.cs",
         "src/Swarm.Runtime/Processes/Native/Spawner.cs",
     ];
 
