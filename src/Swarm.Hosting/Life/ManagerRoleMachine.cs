@@ -3,109 +3,262 @@ using Swarm.Api;
 using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
+using Swarm.Rpc;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Life;
 
 /// <summary>
-/// Decides when the manager part of a node starts and stops, and when its data is deleted. This depends on the role in the certificate, the
-/// membership in the Raft group and earlier failures. Deterministic state machine without clock or I/O. Not thread-safe.
+/// The part of <see cref="NodeLifeMachine"/> that exists once for each stay in a cluster. It decides when the manager part starts and stops,
+/// and when its data is deleted. This depends on the role in the certificate, the membership in the Raft group and earlier failures.
 /// </summary>
-internal sealed class ManagerRoleMachine
+/// <param name="followsRole">True if the manager part follows the role. False if it starts only once, with a log in memory.</param>
+/// <param name="role">The role in the certificate of the node.</param>
+/// <param name="hasData">True if the node has data of a manager.</param>
+/// <param name="outputs">Receives the actions to execute, in order.</param>
+internal sealed class ManagerRoleMachine(bool followsRole, NodeRole role, bool hasData, List<NodeLifeOutput> outputs)
 {
-    /// <summary>The delay after the first failure. Each further failure doubles it.</summary>
-    public static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
-
-    /// <summary>The maximum delay between two attempts to start the manager part.</summary>
-    public static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
-
     /// <summary>The time that a removed member waits for its next certificate. It was probably demoted.</summary>
     public static readonly TimeSpan RoleWait = TimeSpan.FromSeconds(5);
 
-    private bool _isLogUnusable;
-    private int _failures;
-    private DateTimeOffset _lastStart = DateTimeOffset.MinValue;
-    private DateTimeOffset _nextStart = DateTimeOffset.MinValue;
+    // Each further failure doubles the delay.
+    private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
-    /// <summary>Gets whether the managers removed this member, and its data was not deleted yet.</summary>
-    public bool IsMemberRemoved { get; private set; }
+    private readonly NodeRole _firstRole = role;
+    private Activity _activity;
+    private Data _data = hasData ? Data.Usable : Data.None;
+    private int _failures;
+    private DateTimeOffset? _runningSince;
+    private DateTimeOffset _nextStart;
+    private DateTimeOffset _nextDeletion;
+
+    private enum Activity
+    {
+        Off,
+        Starting,
+        CancellingStart,
+        Running,
+
+        // The manager part exists, but its log failed or its member was removed.
+        MustStop,
+        Stopping,
+        DeletingData,
+    }
+
+    private enum Data
+    {
+        None,
+        Usable,
+
+        // No start can succeed. The manager gets a new log after a demotion.
+        Damaged,
+
+        // The Raft id in the data cannot be used again.
+        OfRemovedMember,
+    }
+
+    /// <summary>Gets the role in the certificate of the node.</summary>
+    public NodeRole Role { get; private set; } = role;
+
+    /// <summary>Gets whether the managers removed the complete node from the cluster, and not only its manager.</summary>
+    public bool IsNodeRemoved { get; private set; }
+
+    /// <summary>Gets whether the first start of the manager part has ended, with any result.</summary>
+    public bool HasTried { get; private set; }
+
+    /// <summary>Gets the time of the next step. Null if no step waits for a time.</summary>
+    public DateTimeOffset? NextDue { get; private set; }
+
+    /// <summary>Gets whether there is no manager part, and no work in progress for it.</summary>
+    public bool IsOff => _activity == Activity.Off;
+
+    /// <summary>Gets whether the node can leave without a demotion: it is a worker, or it was removed.</summary>
+    public bool IsOut => (Role != NodeRole.Manager && IsOff && _data == Data.None) || (IsNodeRemoved && _activity != Activity.Running);
+
+    public SwarmNodeState State =>
+        IsNodeRemoved ? SwarmNodeState.Removed : Role == NodeRole.Manager ? SwarmNodeState.Manager : SwarmNodeState.Worker;
+
+    private bool MustWork => Role == NodeRole.Manager && _data != Data.OfRemovedMember;
 
     /// <summary>
     /// Gets whether a manager can never continue with its log: the log lost entries, or a part of it is damaged. Other failures of the
     /// disk can end, for example if it was full.
     /// </summary>
-    /// <param name="failure">The failure of the log.</param>
-    /// <returns>True if the manager needs a new log.</returns>
     public static bool NeedsNewLog(Exception failure) =>
         (failure is SwarmException ? failure.InnerException : failure) is RaftStateException or LogCorruptedException;
 
-    /// <summary>Selects the next step.</summary>
-    /// <param name="role">The role in the certificate of the node.</param>
-    /// <param name="part">The state of the manager part.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The step to execute. Call this method again after it, and after each change.</returns>
-    public ManagerRoleStep Next(NodeRole role, ManagerPartState part, DateTimeOffset now)
+    /// <summary>Processes an event of the manager part, of the certificate or of the agent. Ignores other inputs.</summary>
+    public void Process(NodeLifeInput input, DateTimeOffset now)
     {
-        if (part == ManagerPartState.Ended || (part == ManagerPartState.Running && role != NodeRole.Manager))
+        switch (input)
         {
-            return new ManagerRoleStep.Stop();
+            case NodeLifeInput.ManagerLogFailed failed when _activity == Activity.Running:
+                _activity = Activity.MustStop;
+                outputs.Add(new NodeLifeOutput.ManagerFailed(failed.Error, DelayNextStart(failed.Error, now), WasRunning: true));
+                break;
+            case NodeLifeInput.ManagerStopped:
+                _activity = Activity.Off;
+                break;
+            case NodeLifeInput.ManagerDataDeleted { Error: { } error }:
+                TimeSpan delay = DelayNextStart(error, now) ?? MaxRetryDelay;
+                (_activity, _nextDeletion) = (Activity.Off, now + delay);
+                outputs.Add(new NodeLifeOutput.ManagerFailed(error, delay, WasRunning: false));
+                break;
+            case NodeLifeInput.ManagerDataDeleted:
+                OnDataDeleted(now);
+                break;
+            case NodeLifeInput.MemberRemoved removed when followsRole && _data != Data.OfRemovedMember:
+                OnMemberRemoved(removed.WithNode);
+                break;
+            case NodeLifeInput.CertificateRenewed renewed:
+                Role = renewed.Role;
+                break;
+            case NodeLifeInput.SessionOpened:
+                // A manager accepted this node, so an earlier rejection was not the decision of the cluster.
+                IsNodeRemoved = false;
+                break;
+            case NodeLifeInput.NodeRejected:
+                OnNodeRemoved();
+                break;
         }
-
-        if (role != NodeRole.Manager)
-        {
-            return new ManagerRoleStep.BecomeWorker();
-        }
-
-        if (IsMemberRemoved)
-        {
-            return new ManagerRoleStep.BecomeNewMember();
-        }
-
-        return part == ManagerPartState.Running || _isLogUnusable ? new ManagerRoleStep.Idle()
-            : now < _nextStart ? new ManagerRoleStep.Wait(_nextStart - now)
-            : new ManagerRoleStep.Start();
     }
 
-    /// <summary>The manager part was started.</summary>
-    /// <param name="now">The current time.</param>
-    public void OnStarted(DateTimeOffset now) => _lastStart = now;
+    /// <summary>Selects the next action while the node is running.</summary>
+    public void Advance(DateTimeOffset now)
+    {
+        NextDue = null;
+        if (!followsRole)
+        {
+            if (IsOff && !HasTried && _firstRole == NodeRole.Manager)
+            {
+                Begin(Activity.Starting, new NodeLifeOutput.StartManager());
+            }
 
-    /// <summary>The manager part could not start, or its log failed later.</summary>
-    /// <param name="failure">The failure.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The delay until the next start. Null if a start cannot help, because the manager needs a new log.</returns>
-    public TimeSpan? OnFailed(Exception failure, DateTimeOffset now)
+            return;
+        }
+
+        switch (_activity)
+        {
+            case Activity.Starting when !MustWork:
+                Begin(Activity.CancellingStart, new NodeLifeOutput.CancelManagerStart());
+                break;
+            case Activity.Running when !MustWork:
+            case Activity.MustStop:
+                Stop();
+                break;
+            case Activity.Off when !MustWork && _data == Data.None:
+                // After a promotion, a worker does not wait any longer.
+                _nextStart = now;
+                break;
+            case Activity.Off when !MustWork && now < _nextDeletion:
+                NextDue = _nextDeletion;
+                break;
+            case Activity.Off when !MustWork:
+                Begin(Activity.DeletingData, new NodeLifeOutput.DeleteManagerData());
+                break;
+            case Activity.Off when _data != Data.Damaged && now < _nextStart:
+                NextDue = _nextStart;
+                break;
+            case Activity.Off when _data != Data.Damaged:
+                _data = Data.Usable;
+                Begin(Activity.Starting, new NodeLifeOutput.StartManager());
+                break;
+        }
+    }
+
+    /// <summary>Stops the manager part if it exists. A start must already be cancelled.</summary>
+    public void Stop()
+    {
+        if (_activity is Activity.Running or Activity.MustStop)
+        {
+            Begin(Activity.Stopping, new NodeLifeOutput.StopManager());
+        }
+    }
+
+    public void OnStarted(bool isNews, DateTimeOffset now)
+    {
+        (_activity, _runningSince, HasTried) = (_data == Data.OfRemovedMember ? Activity.MustStop : Activity.Running, now, true);
+        if (MustWork)
+        {
+            outputs.Add(new NodeLifeOutput.ManagerWorks(isNews));
+        }
+    }
+
+    /// <summary>The manager part could not start. The next attempt follows after a delay, except after a cancellation.</summary>
+    public void OnStartFailed(Exception error, DateTimeOffset now)
+    {
+        (_activity, HasTried) = (Activity.Off, true);
+        if (error is SwarmException e && RpcErrors.IsNodeRemovedError(e.Code, e.Message))
+        {
+            _nextStart = now + MaxRetryDelay;
+            outputs.Add(new NodeLifeOutput.ManagerFailed(error, MaxRetryDelay, WasRunning: false));
+            OnNodeRemoved();
+        }
+        else if (error is not OperationCanceledException)
+        {
+            outputs.Add(new NodeLifeOutput.ManagerFailed(error, DelayNextStart(error, now), WasRunning: false));
+        }
+    }
+
+    private void Begin(Activity activity, NodeLifeOutput output)
+    {
+        _activity = activity;
+        outputs.Add(output);
+    }
+
+    private void OnMemberRemoved(bool withNode)
+    {
+        if (_activity is Activity.Off or Activity.Stopping or Activity.DeletingData)
+        {
+            return;
+        }
+
+        (_data, _activity) = (Data.OfRemovedMember, _activity == Activity.Running ? Activity.MustStop : _activity);
+        if (withNode)
+        {
+            OnNodeRemoved();
+        }
+        else
+        {
+            outputs.Add(new NodeLifeOutput.MemberRemoved());
+        }
+    }
+
+    private void OnNodeRemoved()
+    {
+        if (!IsNodeRemoved)
+        {
+            IsNodeRemoved = true;
+            outputs.Add(new NodeLifeOutput.NodeRemoved());
+        }
+    }
+
+    private void OnDataDeleted(DateTimeOffset now)
+    {
+        (_activity, _data, _failures, _nextStart) = (Activity.Off, Data.None, 0, now);
+        outputs.Add(new NodeLifeOutput.ManagerEnded(IsWorker: Role != NodeRole.Manager));
+
+        // A removed member was probably demoted. Its next certificate shows whether it must join again.
+        if (Role == NodeRole.Manager && !IsNodeRemoved)
+        {
+            _nextStart = now + RoleWait;
+            outputs.Add(new NodeLifeOutput.RenewCertificate());
+        }
+    }
+
+    // Returns null if a start cannot help.
+    private TimeSpan? DelayNextStart(Exception failure, DateTimeOffset now)
     {
         if (NeedsNewLog(failure))
         {
-            _isLogUnusable = true;
+            _data = _data == Data.Usable ? Data.Damaged : _data;
             return null;
         }
 
         // A manager that worked for a long time starts again quickly. If a disk stays full, each start fails soon.
-        _failures = _lastStart > DateTimeOffset.MinValue && now - _lastStart > MaxRetryDelay ? 0 : _failures;
-        _lastStart = DateTimeOffset.MinValue;
+        (_failures, _runningSince) = (now - _runningSince > MaxRetryDelay ? 0 : _failures, null);
         TimeSpan delay = FirstRetryDelay * (1 << Math.Min(_failures++, 6));
-        return Delay(delay < MaxRetryDelay ? delay : MaxRetryDelay, now);
-    }
-
-    /// <summary>The managers removed this member from the Raft group.</summary>
-    public void OnMemberRemoved() => IsMemberRemoved = true;
-
-    /// <summary>The managers rejected this node, because it was removed from the cluster.</summary>
-    /// <param name="now">The current time.</param>
-    public void OnNodeRemoved(DateTimeOffset now) => Delay(MaxRetryDelay, now);
-
-    /// <summary>The data of the manager was deleted.</summary>
-    /// <param name="delay">The minimum time until the next start.</param>
-    /// <param name="now">The current time.</param>
-    public void OnDataDeleted(TimeSpan delay, DateTimeOffset now)
-    {
-        (IsMemberRemoved, _isLogUnusable, _failures) = (false, false, 0);
-        Delay(delay, now);
-    }
-
-    private TimeSpan Delay(TimeSpan delay, DateTimeOffset now)
-    {
+        delay = delay < MaxRetryDelay ? delay : MaxRetryDelay;
         _nextStart = now + delay;
         return delay;
     }

@@ -108,3 +108,16 @@ internal abstract record NodeLifeInput
     /// <summary>The time <see cref="NodeLifeMachine.NextDue"/> was reached.</summary>
     internal sealed record Ticked : NodeLifeInput;
 }
+
+/// <summary>The way in which a node without a cluster gets one.</summary>
+internal enum EntryKind
+{
+    /// <summary>The node stays without a cluster.</summary>
+    None,
+
+    /// <summary>The node creates a cluster.</summary>
+    Create,
+
+    /// <summary>The node joins a cluster.</summary>
+    Join,
+}

@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Raft.Storage;
 
 namespace Swarm.Hosting.Life;
 
@@ -9,118 +12,160 @@ namespace Swarm.Hosting.Life;
 /// </summary>
 /// <param name="followsRole">True if the node can store the data of a manager, so that its role can change.</param>
 /// <param name="startTimeout">The maximum time that a start waits for the manager part while the agent is already running.</param>
-internal sealed partial class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
+internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 {
     private readonly List<NodeLifeOutput> _outputs = [];
-    private EntryStep _entry;
-    private EntryKind _otherwise;
-    private Membership? _membership;
+    private Stage _stage;
+    private UserCall _call;
     private PartState _agent;
-    private Ending? _ending;
-    private Departure? _departure;
-    private SwarmNodeState _outside;
+    private NodeLifeInput.Enter _enter = new(EntryKind.None);
     private DateTimeOffset? _startDeadline;
-    private bool _isOpen;
-    private bool _isStarting;
-    private bool _isPausing;
-    private bool _forcesNewCluster;
+    private Ending? _ending;
 
-    private enum EntryStep
+    // The state that the node reports while it is in no cluster.
+    private SwarmNodeState _outside;
+
+    // Null while the node is in no cluster.
+    private ManagerRoleMachine? _manager;
+    private Origin _origin;
+
+    // Whether the cluster uses the node: its agent or its manager part was running, or the other managers accepted it.
+    private bool _isUsed;
+
+    // The stages in their order. After Closing, the node is Closed again, or Stopped permanently.
+    private enum Stage
     {
-        None,
+        Closed,
         Loading,
         Creating,
         Joining,
+        Open,
+        Closing,
+        Stopped,
+    }
+
+    // The call that waits for its result. A permanent stop can interrupt each of them.
+    private enum UserCall
+    {
+        None,
+        Enter,
+        Pause,
+        Leave,
+        LeaveAfterDemotion,
+        LeaveWithForce,
+    }
+
+    // How the node came into its cluster at this start.
+    private enum Origin
+    {
+        Loaded,
+        LoadedAsMember,
+        Created,
+        Joined,
     }
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
-    public SwarmNodeState State => _departure is not null ? SwarmNodeState.Leaving
-        : _entry == EntryStep.Creating ? SwarmNodeState.Creating
-        : _entry == EntryStep.Joining ? SwarmNodeState.Joining
-        : _membership?.State ?? _outside;
+    public SwarmNodeState State => IsLeaving ? SwarmNodeState.Leaving
+        : _stage == Stage.Creating ? SwarmNodeState.Creating
+        : _stage == Stage.Joining ? SwarmNodeState.Joining
+        : _manager?.State ?? _outside;
 
     /// <summary>Gets the phase of the node's parts.</summary>
     public SwarmNodePhase Phase { get; private set; }
 
     /// <summary>Gets whether the node can load its identity, or create or join a cluster now.</summary>
-    public bool CanEnter => !_isOpen && !IsStopped;
+    public bool CanEnter => _stage == Stage.Closed;
 
     /// <summary>Gets whether the node was stopped permanently.</summary>
-    public bool IsStopped { get; private set; }
+    public bool IsStopped => _stage == Stage.Stopped;
 
     /// <summary>Gets the time of the next <see cref="NodeLifeInput.Ticked"/>. Null if no timer is needed.</summary>
     public DateTimeOffset? NextDue => _ending is not null ? null
-        : _startDeadline is null || _membership?.Manager.NextDue < _startDeadline ? _membership?.Manager.NextDue : _startDeadline;
+        : _startDeadline is null || _manager?.NextDue < _startDeadline ? _manager?.NextDue : _startDeadline;
 
-    /// <summary>Processes one input.</summary>
-    /// <param name="input">The input.</param>
-    /// <param name="now">The current time.</param>
-    /// <returns>The actions to execute, in order.</returns>
+    private bool IsLeaving => _call is UserCall.Leave or UserCall.LeaveAfterDemotion or UserCall.LeaveWithForce;
+
+    private bool IsRunning => _manager is not null && _ending is null && _call == UserCall.None;
+
+    private bool IsNew => _origin is Origin.Created or Origin.Joined;
+
+    /// <summary>Processes one input, and returns the actions to execute, in order.</summary>
     public IReadOnlyList<NodeLifeOutput> Step(NodeLifeInput input, DateTimeOffset now)
     {
         _outputs.Clear();
         Process(input, now);
-        if (_ending is null && _membership is { } membership)
+        if (_ending is null && _manager is not null)
         {
-            Advance(membership, now);
+            Advance(_manager, now);
         }
 
-        if (_ending is { } ending)
+        if (_ending is not null && _stage == Stage.Open)
         {
-            AdvanceEnding(ending);
+            AdvanceEnding(_ending);
         }
 
-        Phase = IsStopped || (!_isOpen && Phase != SwarmNodePhase.New) ? SwarmNodePhase.Stopped
-            : _ending is not null ? SwarmNodePhase.Stopping
-            : _isStarting ? SwarmNodePhase.Starting
-            : _isOpen ? SwarmNodePhase.Running : SwarmNodePhase.New;
+        Phase = _stage switch
+        {
+            Stage.Closed when Phase == SwarmNodePhase.New => SwarmNodePhase.New,
+            Stage.Closed or Stage.Stopped => SwarmNodePhase.Stopped,
+            _ when _ending is not null => SwarmNodePhase.Stopping,
+            _ => _call == UserCall.Enter ? SwarmNodePhase.Starting : SwarmNodePhase.Running,
+        };
         return [.. _outputs];
     }
+
+    private static SwarmException Rejection(string reason) => new(SwarmErrorCode.FailedPrecondition, reason);
 
     private void Process(NodeLifeInput input, DateTimeOffset now)
     {
         switch (input)
         {
             case NodeLifeInput.Enter enter when CanEnter:
-                (_isOpen, _isStarting, _otherwise, _entry) = (true, true, enter.Otherwise, EntryStep.Loading);
-                _forcesNewCluster = enter.ForcesNewCluster;
+                (_stage, _call, _enter) = (Stage.Loading, UserCall.Enter, enter);
                 _outputs.Add(new NodeLifeOutput.LoadIdentity());
                 break;
-            case NodeLifeInput.CancelEnter when _isStarting:
+            case NodeLifeInput.CancelEnter when _call == UserCall.Enter:
                 End(new OperationCanceledException("the start of the node was cancelled"));
                 break;
             case NodeLifeInput.Leave leave:
                 OnLeave(leave.Force);
                 break;
-            case NodeLifeInput.CancelLeave when _departure is not null && _ending is null:
-                EndDeparture(new OperationCanceledException("the node stays in its cluster"));
+            case NodeLifeInput.CancelLeave when IsLeaving && _ending is null:
+                EndCall(new NodeLifeOutput.LeaveEnded(new OperationCanceledException("the node stays in its cluster")));
                 break;
-            case NodeLifeInput.Pause:
-                OnPause();
+            case NodeLifeInput.DemotionFailed failed when IsLeaving && _ending is null && _manager is { IsOut: false }:
+                EndCall(new NodeLifeOutput.LeaveEnded(failed.Error));
+                break;
+            case NodeLifeInput.Pause when IsRunning:
+                _call = UserCall.Pause;
+                End(null);
+                break;
+            case NodeLifeInput.Pause when _call != UserCall.Pause:
+                _outputs.Add(new NodeLifeOutput.PauseEnded(Rejection("the node is not running, or it is leaving its cluster")));
+                break;
+            case NodeLifeInput.Stop when _stage is Stage.Closed or Stage.Stopped:
+                _stage = Stage.Stopped;
+                _outputs.Add(new NodeLifeOutput.StopEnded(null));
                 break;
             case NodeLifeInput.Stop stop:
-                OnStop(stop.EndTasks);
+                _ending = End(null, stop.EndTasks) with { IsFinal = true };
                 break;
             case NodeLifeInput.NoIdentity:
                 OnNoIdentity();
                 break;
             case NodeLifeInput.IdentityLoaded loaded:
-                OnEntered(new Membership(new ManagerPartMachine(followsRole, loaded.Role, loaded.HasManagerData, _outputs))
-                {
-                    WasManager = loaded.WasMember,
-                });
+                OnEntered(loaded.WasMember ? Origin.LoadedAsMember : Origin.Loaded, loaded.Role, loaded.HasManagerData);
                 break;
             case NodeLifeInput.Entered entered:
-                OnEntered(new Membership(new ManagerPartMachine(followsRole, entered.Role, hasData: false, _outputs))
-                {
-                    IsNew = true,
-                    IsJoined = _entry == EntryStep.Joining || entered.HasJoined,
-                });
+                OnEntered(_stage == Stage.Joining || entered.HasJoined ? Origin.Joined : Origin.Created, entered.Role, hasData: false);
                 break;
             case NodeLifeInput.EntryFailed failed:
-                _outside = _ending is not null ? _outside : _entry == EntryStep.Loading ? SwarmNodeState.Failed : SwarmNodeState.NoCluster;
-                _entry = EntryStep.None;
+                _outside = _ending is not null ? _outside : _stage == Stage.Loading ? SwarmNodeState.Failed : SwarmNodeState.NoCluster;
+                _stage = Stage.Open;
                 End(failed.Error);
+                break;
+            case NodeLifeInput.AgentStarted:
+                (_agent, _isUsed) = (PartState.On, true);
                 break;
             case NodeLifeInput.AgentFailed failed:
                 _agent = PartState.Off;
@@ -129,129 +174,77 @@ internal sealed partial class NodeLifeMachine(bool followsRole, TimeSpan startTi
             case NodeLifeInput.AgentStopped:
                 _agent = PartState.Off;
                 break;
+            case NodeLifeInput.ManagerAccepted:
+                _isUsed = true;
+                break;
+            case NodeLifeInput.ManagerStarted:
+                _isUsed = true;
+                _manager?.OnStarted(isNews: _call != UserCall.Enter, now);
+                break;
+            case NodeLifeInput.ManagerFailed failed when _ending is null && CanContinueAfter(failed):
+                _manager?.OnStartFailed(failed.Error, now);
+                break;
+            case NodeLifeInput.ManagerFailed failed:
+                _manager?.OnStartFailed(new OperationCanceledException(), now);
+                End(failed.Error);
+                break;
             case NodeLifeInput.Closed closed:
                 OnClosed(_ending!, closed.Error);
                 break;
             default:
-                if (_membership is { } membership)
-                {
-                    Process(membership, input, now);
-                }
-
-                break;
-        }
-    }
-
-    private void Process(Membership membership, NodeLifeInput input, DateTimeOffset now)
-    {
-        ManagerPartMachine manager = membership.Manager;
-        switch (input)
-        {
-            case NodeLifeInput.AgentStarted:
-                (_agent, membership.IsUsed) = (PartState.On, true);
-                break;
-            case NodeLifeInput.ManagerAccepted:
-                membership.IsUsed = true;
-                break;
-            case NodeLifeInput.ManagerStarted:
-                membership.IsUsed = true;
-                manager.OnStarted(isNews: !_isStarting, now);
-                break;
-            case NodeLifeInput.ManagerFailed failed:
-                OnManagerFailed(membership, failed, now);
-                break;
-            case NodeLifeInput.ManagerLogFailed failed:
-                manager.OnLogFailed(failed.Error, now);
-                break;
-            case NodeLifeInput.ManagerStopped:
-                manager.OnStopped();
-                break;
-            case NodeLifeInput.ManagerDataDeleted deleted:
-                manager.OnDataDeleted(deleted.Error, now);
-                break;
-            case NodeLifeInput.MemberRemoved removed:
-                manager.OnMemberRemoved(removed.WithNode);
-                break;
-            case NodeLifeInput.CertificateRenewed renewed:
-                manager.Role = renewed.Role;
-                break;
-            case NodeLifeInput.SessionOpened:
-                manager.OnNodeAccepted();
-                break;
-            case NodeLifeInput.NodeRejected:
-                manager.OnNodeRemoved();
-                break;
-            case NodeLifeInput.DemotionFailed failed when _departure is not null && _ending is null && !membership.IsOut:
-                EndDeparture(failed.Error);
-                break;
-            default:
+                _manager?.Process(input, now);
                 break;
         }
     }
 
     // Starts and stops the parts of a node that is in a cluster and stays there.
-    private void Advance(Membership membership, DateTimeOffset now)
+    private void Advance(ManagerRoleMachine manager, DateTimeOffset now)
     {
-        ManagerPartMachine manager = membership.Manager;
         manager.Advance(now);
+        bool waitsForManager = manager.Role == NodeRole.Manager && !manager.HasTried;
 
         // A new manager has no tasks yet. If the other managers reject it, nothing of it must be left in the cluster.
-        if (_agent == PartState.Off && (!membership.IsNew || membership.IsUsed || manager.HasTried || manager.Role != NodeRole.Manager))
+        if (_agent == PartState.Off && (!IsNew || _isUsed || !waitsForManager))
         {
             _agent = PartState.Starting;
             _outputs.Add(new NodeLifeOutput.StartAgent());
         }
 
-        if (_isStarting && _agent == PartState.On)
+        if (_call == UserCall.Enter && _agent == PartState.On)
         {
             _startDeadline ??= now + startTimeout;
-            if (manager.Role != NodeRole.Manager || manager.HasTried || now >= _startDeadline)
+            if (!waitsForManager || now >= _startDeadline)
             {
-                EndStart(null);
+                EndCall(new NodeLifeOutput.EnterEnded(null));
             }
         }
-
-        if (_departure is { } departure)
+        else if (_call == UserCall.LeaveWithForce || (IsLeaving && manager.IsOut))
         {
-            if (departure.IsForced || membership.IsOut)
-            {
-                End(null, endsTasks: true, deletesState: true);
-            }
-            else if (!departure.IsDemoting && manager.Role == NodeRole.Manager)
-            {
-                departure.IsDemoting = true;
-                _outputs.Add(new NodeLifeOutput.Demote());
-            }
+            End(null, endsTasks: true, deletesState: true);
+        }
+        else if (_call == UserCall.Leave && manager.Role == NodeRole.Manager)
+        {
+            _call = UserCall.LeaveAfterDemotion;
+            _outputs.Add(new NodeLifeOutput.Demote());
         }
     }
 
     // Stops the agent first, so that it can still report to the manager part of this node.
     private void AdvanceEnding(Ending ending)
     {
-        if (!ending.IsCancelled)
-        {
-            ending.IsCancelled = true;
-            _outputs.Add(new NodeLifeOutput.CancelAll());
-        }
-
-        if (_entry != EntryStep.None || _agent is PartState.Starting or PartState.Stopping)
-        {
-            return;
-        }
-
         if (_agent == PartState.On)
         {
             _agent = PartState.Stopping;
             _outputs.Add(new NodeLifeOutput.StopAgent(ending.EndsTasks));
         }
-        else if (_membership is { Manager: { IsOff: false } manager })
+        else if (_agent == PartState.Off && _manager is { IsOff: false })
         {
-            manager.Stop();
+            _manager.Stop();
         }
-        else if (!ending.IsClosing)
+        else if (_agent == PartState.Off)
         {
-            ending.IsClosing = true;
-            if (ending.IsFailure && _membership is { IsJoined: true, IsUsed: false })
+            _stage = Stage.Closing;
+            if (ending.IsFailure && _manager is not null && _origin == Origin.Joined && !_isUsed)
             {
                 _outputs.Add(new NodeLifeOutput.DeleteIdentity());
             }
@@ -259,4 +252,142 @@ internal sealed partial class NodeLifeMachine(bool followsRole, TimeSpan startTi
             _outputs.Add(new NodeLifeOutput.Close(ending.DeletesState));
         }
     }
+
+    private void OnNoIdentity()
+    {
+        switch (_ending is null ? _enter.Otherwise : EntryKind.None)
+        {
+            case EntryKind.Create:
+                _stage = Stage.Creating;
+                _outputs.Add(new NodeLifeOutput.CreateCluster());
+                break;
+            case EntryKind.Join:
+                _stage = Stage.Joining;
+                _outputs.Add(new NodeLifeOutput.JoinCluster());
+                break;
+            default:
+                (_stage, _outside) = (Stage.Open, SwarmNodeState.NoCluster);
+                End(null);
+                break;
+        }
+    }
+
+    private void OnEntered(Origin origin, NodeRole role, bool hasData)
+    {
+        (_stage, _origin, _isUsed) = (Stage.Open, origin, false);
+        _manager = new ManagerRoleMachine(followsRole, role, hasData, _outputs);
+        if (_ending is null)
+        {
+            _outputs.Add(new NodeLifeOutput.StartRenewal());
+        }
+    }
+
+    // The node was promoted, but the other managers have not accepted it. Or its log failed. Its tasks continue, and its next certificate
+    // can have another role.
+    private bool CanContinueAfter(NodeLifeInput.ManagerFailed failed)
+    {
+        bool isLogFailure = !_enter.ForcesNewCluster
+            && (ManagerRoleMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
+        return failed.Error is OperationCanceledException
+            || _call != UserCall.Enter
+            || (failed.KnowsOthers && (_origin == Origin.Loaded || (_origin == Origin.LoadedAsMember && isLogFailure)));
+    }
+
+    private void OnLeave(bool force)
+    {
+        if (IsLeaving || IsRunning)
+        {
+            _call = force ? UserCall.LeaveWithForce : IsLeaving ? _call : UserCall.Leave;
+        }
+        else if (force && CanEnter && _outside is SwarmNodeState.Locked or SwarmNodeState.Failed)
+        {
+            (_stage, _call) = (Stage.Open, UserCall.LeaveWithForce);
+            End(null, deletesState: true);
+        }
+        else
+        {
+            _outputs.Add(new NodeLifeOutput.LeaveEnded(Rejection("the node is not running. Start it, then let it leave.")));
+        }
+    }
+
+    private void OnClosed(Ending ending, Exception? error)
+    {
+        _outside = GetStateAfter(ending, error);
+        (_stage, _manager, _ending) = (ending.IsFinal ? Stage.Stopped : Stage.Closed, null, null);
+        if (_call == UserCall.Enter)
+        {
+            EndCall(new NodeLifeOutput.EnterEnded(
+                ending.Error ?? (ending.IsFinal ? new OperationCanceledException("the node was stopped during its start") : null)));
+        }
+        else if (_call == UserCall.Pause)
+        {
+            EndCall(new NodeLifeOutput.PauseEnded(ending.IsFinal ? new OperationCanceledException("the node was stopped") : error));
+        }
+        else if (IsLeaving)
+        {
+            EndCall(new NodeLifeOutput.LeaveEnded(
+                ending.DeletesState ? error : new OperationCanceledException("the node was stopped before it left its cluster")));
+        }
+
+        if (ending.IsFinal)
+        {
+            _outputs.Add(new NodeLifeOutput.StopEnded(error));
+        }
+    }
+
+    private SwarmNodeState GetStateAfter(Ending ending, Exception? closeError) => ending switch
+    {
+        { DeletesState: true } => closeError is null ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
+        { IsFailure: true, Error: ManagerLockedException or { InnerException: ManagerLockedException } } => SwarmNodeState.Locked,
+        _ when _manager is null => _outside,
+        { Error: null } => _manager.State,
+        { IsFailure: true } => IsNew && !_isUsed ? SwarmNodeState.NoCluster : SwarmNodeState.Failed,
+
+        // The start was cancelled, but the node still has its identity. So the user must be able to unlock it again, or to let it leave.
+        _ => _outside == SwarmNodeState.Locked ? SwarmNodeState.Locked : SwarmNodeState.Failed,
+    };
+
+    // The first reason for the end stays. A later call can only add that the tasks end, too.
+    private Ending End(Exception? error, bool endsTasks = false, bool deletesState = false)
+    {
+        if (_ending is null)
+        {
+            _outputs.Add(new NodeLifeOutput.CancelAll());
+            return _ending = new Ending(error, endsTasks, deletesState);
+        }
+
+        return _ending = _ending with { EndsTasks = _ending.EndsTasks || endsTasks };
+    }
+
+    private void EndCall(NodeLifeOutput result)
+    {
+        (_call, _startDeadline) = (UserCall.None, null);
+        _outputs.Add(result);
+    }
+
+    /// <summary>The end of a stay in a cluster: all parts stop, then everything is closed.</summary>
+    /// <param name="Error">The reason if the start failed or was cancelled.</param>
+    /// <param name="EndsTasks">Whether the tasks of the node stop.</param>
+    /// <param name="DeletesState">Whether the node leaves its cluster.</param>
+    /// <param name="IsFinal">Whether the node stops permanently.</param>
+    private sealed record Ending(Exception? Error, bool EndsTasks, bool DeletesState, bool IsFinal = false)
+    {
+        public bool IsFailure => Error is not (null or OperationCanceledException);
+    }
+}
+
+/// <summary>The state of a part of a node: its agent or its manager part.</summary>
+internal enum PartState
+{
+    /// <summary>The part does not exist.</summary>
+    Off,
+
+    /// <summary>The part is starting.</summary>
+    Starting,
+
+    /// <summary>The part is running.</summary>
+    On,
+
+    /// <summary>The part is stopping.</summary>
+    Stopping,
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
+using Swarm.Hosting.Life;
 using Swarm.Raft;
 using Swarm.Raft.Storage;
 
@@ -11,8 +12,16 @@ public sealed class ManagerRoleMachineTests
 {
     private const int NoSpace = 28;
     private static readonly LogIOException DiskFull = new(DiskOperation.Write, "/raft/1.log", 4096, "No space left on device", NoSpace);
-    private readonly ManagerRoleMachine _machine = new();
+
+    private readonly List<NodeLifeOutput> _outputs = [];
+    private readonly ManagerRoleMachine _machine;
     private DateTimeOffset _now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+
+    public ManagerRoleMachineTests()
+    {
+        _machine = new ManagerRoleMachine(followsRole: true, NodeRole.Manager, hasData: true, _outputs);
+        Start();
+    }
 
     [Fact]
     public void DiskFull_StartsAgain_AfterDelaysThatGrowToOneMinute()
@@ -20,18 +29,17 @@ public sealed class ManagerRoleMachineTests
         var delays = new List<double>();
         for (int i = 0; i < 9; i++)
         {
-            TimeSpan delay = _machine.OnFailed(DiskFull, _now)!.Value;
+            TimeSpan delay = FailLog(DiskFull)!.Value;
             delays.Add(delay.TotalSeconds);
-            Assert.Equal(new ManagerRoleStep.Stop(), Next(ManagerPartState.Ended));
-            Assert.Equal(new ManagerRoleStep.Wait(delay), Next(ManagerPartState.None));
+            Assert.Equal(_now + delay, _machine.NextDue);
             _now += delay;
-            Assert.Equal(new ManagerRoleStep.Start(), Next(ManagerPartState.None));
-            _machine.OnStarted(_now);
+            Start();
         }
 
         Assert.Equal([1, 2, 4, 8, 16, 32, 60, 60, 60], delays);
+
         _now += TimeSpan.FromHours(1);
-        Assert.Equal(TimeSpan.FromSeconds(1), _machine.OnFailed(DiskFull, _now));
+        Assert.Equal(TimeSpan.FromSeconds(1), FailLog(DiskFull));
     }
 
     [Fact]
@@ -44,34 +52,58 @@ public sealed class ManagerRoleMachineTests
             new SwarmException(SwarmErrorCode.Unavailable, "the log failed", new RaftStateException("the log lost entries")),
         })
         {
-            Assert.Null(_machine.OnFailed(failure, _now));
+            Assert.Null(FailLog(failure));
             _now += TimeSpan.FromDays(1);
-            Assert.Equal(new ManagerRoleStep.Idle(), Next(ManagerPartState.None));
-            Assert.Equal(new ManagerRoleStep.BecomeWorker(), Next(ManagerPartState.None, NodeRole.Worker));
-            _machine.OnDataDeleted(TimeSpan.Zero, _now);
-            Assert.Equal(new ManagerRoleStep.Start(), Next(ManagerPartState.None));
+            Assert.Empty(Step(new NodeLifeInput.Ticked()));
+            Assert.Null(_machine.NextDue);
+
+            Assert.Equal([new NodeLifeOutput.DeleteManagerData()], Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker)));
+            Assert.Equal([new NodeLifeOutput.ManagerEnded(IsWorker: true)], Step(new NodeLifeInput.ManagerDataDeleted()));
+            Start();
         }
     }
 
     [Fact]
     public void MemberRemoved_GetsNewData_AndWaitsForItsNextRole()
     {
-        _machine.OnMemberRemoved();
-        Assert.Equal(new ManagerRoleStep.Stop(), Next(ManagerPartState.Ended));
-        Assert.Equal(new ManagerRoleStep.BecomeNewMember(), Next(ManagerPartState.None));
+        Assert.Equal([new NodeLifeOutput.MemberRemoved(), new NodeLifeOutput.StopManager()], Step(new NodeLifeInput.MemberRemoved(false)));
+        Assert.Equal([new NodeLifeOutput.DeleteManagerData()], Step(new NodeLifeInput.ManagerStopped()));
+        Assert.Equal(
+            [new NodeLifeOutput.ManagerEnded(IsWorker: false), new NodeLifeOutput.RenewCertificate()],
+            Step(new NodeLifeInput.ManagerDataDeleted()));
+        Assert.Equal(_now + ManagerRoleMachine.RoleWait, _machine.NextDue);
 
-        _machine.OnDataDeleted(ManagerRoleMachine.RoleWait, _now);
-
-        Assert.Equal(new ManagerRoleStep.Wait(ManagerRoleMachine.RoleWait), Next(ManagerPartState.None));
-        Assert.Equal(new ManagerRoleStep.BecomeWorker(), Next(ManagerPartState.None, NodeRole.Worker));
+        Assert.Empty(Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker)));
+        Assert.Equal((true, null), (_machine.IsOut, _machine.NextDue));
     }
 
     [Fact]
     public void Running_StopsOnlyForAWorker()
     {
-        Assert.Equal(new ManagerRoleStep.Idle(), Next(ManagerPartState.Running));
-        Assert.Equal(new ManagerRoleStep.Stop(), Next(ManagerPartState.Running, NodeRole.Worker));
+        Assert.Empty(Step(new NodeLifeInput.CertificateRenewed(NodeRole.Manager)));
+        Assert.Equal([new NodeLifeOutput.StopManager()], Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker)));
     }
 
-    private ManagerRoleStep Next(ManagerPartState part, NodeRole role = NodeRole.Manager) => _machine.Next(role, part, _now);
+    private void Start()
+    {
+        Assert.Equal([new NodeLifeOutput.StartManager()], Step(new NodeLifeInput.CertificateRenewed(NodeRole.Manager)));
+        _machine.OnStarted(isNews: false, _now);
+    }
+
+    // Returns the delay until the next start.
+    private TimeSpan? FailLog(Exception failure)
+    {
+        NodeLifeOutput[] outputs = Step(new NodeLifeInput.ManagerLogFailed(failure));
+        Assert.Equal([new NodeLifeOutput.StopManager()], outputs[1..]);
+        Assert.Empty(Step(new NodeLifeInput.ManagerStopped()));
+        return Assert.IsType<NodeLifeOutput.ManagerFailed>(outputs[0]).RetryDelay;
+    }
+
+    private NodeLifeOutput[] Step(NodeLifeInput input)
+    {
+        _outputs.Clear();
+        _machine.Process(input, _now);
+        _machine.Advance(_now);
+        return [.. _outputs];
+    }
 }

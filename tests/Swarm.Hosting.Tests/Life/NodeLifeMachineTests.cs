@@ -20,12 +20,12 @@ public sealed class NodeLifeMachineTests
     public void RemovedNode_RejectedWhileItsManagerStarts_IsReportedOnce()
     {
         List<NodeLifeOutput> outputs = [];
-        var manager = new ManagerPartMachine(followsRole: true, NodeRole.Manager, hasData: true, outputs);
+        var manager = new ManagerRoleMachine(followsRole: true, NodeRole.Manager, hasData: true, outputs);
 
         manager.Advance(DateTimeOffset.UnixEpoch);
-        manager.OnNodeRemoved();
+        manager.Process(new NodeLifeInput.NodeRejected(), DateTimeOffset.UnixEpoch);
         manager.OnStarted(isNews: false, DateTimeOffset.UnixEpoch);
-        manager.OnNodeRemoved();
+        manager.Process(new NodeLifeInput.NodeRejected(), DateTimeOffset.UnixEpoch);
 
         Assert.Single(outputs.OfType<NodeLifeOutput.NodeRemoved>());
     }
