@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Security;
@@ -9,7 +10,7 @@ namespace Swarm.Hosting;
 
 /// <summary>Options for a <see cref="SwarmNode"/>. They are validated when the node starts. Do not change them after that.</summary>
 /// <remarks>
-/// With <c>AddSwarmNode</c>, the start of the host throws an <see cref="Microsoft.Extensions.Options.OptionsValidationException"/> if an
+/// With <c>AddSwarmNode</c>, the start of the host throws an <see cref="OptionsValidationException"/> if an
 /// option is not valid. Without it, <see cref="Validate"/> and the node throw a <see cref="SwarmException"/> with the same message.
 /// </remarks>
 public sealed class SwarmNodeOptions
@@ -287,6 +288,23 @@ public sealed class SwarmNodeOptions
         if (!holds)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, message);
+        }
+    }
+}
+
+/// <summary>Validates the options when the host starts, and not only at their first use.</summary>
+internal sealed class SwarmNodeOptionsValidator : IValidateOptions<SwarmNodeOptions>
+{
+    public ValidateOptionsResult Validate(string? name, SwarmNodeOptions options)
+    {
+        try
+        {
+            options.Validate();
+            return ValidateOptionsResult.Success;
+        }
+        catch (SwarmException e)
+        {
+            return ValidateOptionsResult.Fail(e.Message);
         }
     }
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Grpc.Core;
-using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -14,7 +13,7 @@ namespace Swarm.Hosting;
 /// Checks whether a node of a declared cluster may create the cluster, and lets the other nodes wait for the cluster and join it. Used only
 /// in the node's mailbox.
 /// </summary>
-internal sealed class ClusterFormation(SwarmNodeOptions options, SwarmNodeDependencies dependencies, NodeEnroller enroller, ILogger logger)
+internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions options, SwarmNodeDependencies dependencies)
 {
     // A manager on a busy machine can respond late. If its response is missed, a second cluster can begin.
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(10);
@@ -28,21 +27,6 @@ internal sealed class ClusterFormation(SwarmNodeOptions options, SwarmNodeDepend
 
     /// <summary>Gets whether this node creates the cluster.</summary>
     public bool IsFirst => string.Equals(_name, options.FirstNode, StringComparison.OrdinalIgnoreCase);
-
-    /// <summary>
-    /// Throws if the node cannot work in the role that it received. Nothing has been saved yet, so the node can still join as a worker with
-    /// the same directory.
-    /// </summary>
-    public static void ThrowIfRoleUnsupported(NodeCredentials joined, SwarmNodeDependencies dependencies)
-    {
-        if (joined.Role == NodeRole.Manager && dependencies.ManagerState is null)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.Unimplemented,
-                "the join token is for managers, but this node cannot store the state of a manager (SwarmNodeDependencies.ManagerState). "
-                + "Use the worker token. To show it, run 'swarmctl cluster inspect default' on a manager.");
-        }
-    }
 
     private string FirstNodeName => options.FirstNode.Length > 0 ? $"node '{options.FirstNode}'" : "another node";
 
@@ -228,25 +212,14 @@ internal sealed class ClusterFormation(SwarmNodeOptions options, SwarmNodeDepend
                 return null;
             }
 
-            return await JoinAsync(token, found, cancellationToken);
+            var join = new JoinOptions { Token = token, Availability = options.Availability, MaxTries = Math.Max(2, found.Count) };
+            return await context.JoinAsync(found, join, cancellationToken);
         }
         catch (SwarmException e) when (IsRetryable(e.Code, configuredToken is null))
         {
             SetWaitReason(e.Message);
             return null;
         }
-    }
-
-    private async Task<NodeCredentials> JoinAsync(JoinToken token, IReadOnlyList<string> found, CancellationToken cancellationToken)
-    {
-        int next = 0;
-        var join = new JoinOptions { Token = token, Availability = options.Availability, MaxTries = Math.Max(2, found.Count) };
-        NodeCredentials joined = await enroller.JoinAsync(() => found[next++ % found.Count], join, cancellationToken);
-        ThrowIfRoleUnsupported(joined, dependencies);
-        dependencies.Identity.SaveManagers(found);
-        dependencies.Identity.Save(joined);
-        HostingLog.Joined(logger, joined.Organization, joined.Role, joined.NodeId);
-        return joined;
     }
 
     // A token from a provider can belong to an earlier cluster, until the first node has written the new token.
@@ -262,7 +235,7 @@ internal sealed class ClusterFormation(SwarmNodeOptions options, SwarmNodeDepend
         if (_waitReason != what)
         {
             _waitReason = what;
-            HostingLog.Waits(logger, FirstNodeName, what);
+            HostingLog.Waits(context.Logger, FirstNodeName, what);
         }
     }
 }

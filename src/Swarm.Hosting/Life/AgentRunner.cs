@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
-using System.Net;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent;
+using Swarm.Api;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Rpc;
@@ -27,19 +27,20 @@ internal sealed class AgentRunner(NodeContext context, ManagerAddress address, K
     public bool HasManagers => _hasManagers;
 
     /// <summary>Gets the number of tasks on the node by state. Empty while the agent does not run. Thread-safe.</summary>
-    public IReadOnlyDictionary<Api.TaskState, int> TaskCounts => _agent?.TaskCounts ?? ImmutableDictionary<Api.TaskState, int>.Empty;
+    public IReadOnlyDictionary<TaskState, int> TaskCounts => _agent?.TaskCounts ?? ImmutableDictionary<TaskState, int>.Empty;
 
     /// <summary>Gets why the node cannot run new tasks. Empty if there is no problem, or if the agent does not run. Thread-safe.</summary>
     public string Problem => _agent?.Problem ?? "";
 
     /// <summary>Starts the agent. It continues the stored tasks, and connects to a manager later.</summary>
-    /// <param name="isManager">True if the node has a manager part, running or starting. Then it needs no other manager.</param>
     /// <param name="getLocalManager">Returns the address of the running manager part. Null if there is none yet.</param>
     /// <param name="random">The source of random delays.</param>
     /// <param name="cancellationToken">Cancels the start.</param>
     /// <exception cref="SwarmException">The node knows no manager, or the stored tasks cannot be read.</exception>
-    public async Task StartAsync(bool isManager, Func<string?> getLocalManager, SeededRandom random, CancellationToken cancellationToken)
+    public async Task StartAsync(Func<string?> getLocalManager, SeededRandom random, CancellationToken cancellationToken)
     {
+        // A manager needs no other manager.
+        bool isManager = context.Current.Role == NodeRole.Manager;
         IReadOnlyList<string> others = await managers.FindAsync(isRequired: !isManager, cancellationToken);
         if (others.Count == 0 && !isManager)
         {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting.Life;
 using Swarm.Manager;
+using Swarm.Runtime;
 using Swarm.Security;
 using Swarm.Specs;
 using Swarm.Store;
@@ -11,7 +13,8 @@ using Swarm.Store;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Gets the identity of a node: loads it, or lets the node create or join a cluster. Used only in the node's mailbox.
+/// Loads the identity of a node, or lets the node create or join a cluster. Deletes the state of a cluster that the node leaves. Used only in
+/// the node's mailbox.
 /// </summary>
 /// <param name="context">The shared objects of the node.</param>
 /// <param name="keys">The keys that can encrypt the private key of the node.</param>
@@ -21,8 +24,11 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     // When all managers start after a long time, none of them can respond. So a manager waits only for a short time.
     private static readonly TimeSpan RenewalTimeout = TimeSpan.FromSeconds(10);
 
+    // An executor that does not respond must not prevent the node from leaving.
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
+
     private readonly ClusterFormation? _formation = context.Options.IsClusterDeclared
-        ? new ClusterFormation(context.Options, context.Dependencies, context.Enroller, context.Logger) : null;
+        ? new ClusterFormation(context, context.Options, context.Dependencies) : null;
 
     private ClusterBootstrap? _bootstrap;
     private bool _isNewCluster;
@@ -121,6 +127,55 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         return new NodeLifeInput.Entered(joined.Role) { HasJoined = true };
     }
 
+    // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.
+    public void DeleteIdentity()
+    {
+        try
+        {
+            Dependencies.Identity.Clear();
+        }
+        catch (Exception e)
+        {
+            HostingLog.IdentityNotDeleted(context.Logger, e.Message);
+        }
+    }
+
+    // Delete the certificate last, because it identifies the cluster to which the remaining data belong.
+    public async Task DeleteClusterStateAsync()
+    {
+        IReadOnlyList<StoredTask> tasks = await Dependencies.Tasks.LoadAsync(CancellationToken.None);
+        await Dependencies.Tasks.WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], CancellationToken.None);
+        Dependencies.ManagerState?.Remove();
+        await RemoveWorkAsync(Dependencies.Executors);
+        if (Dependencies.Agent.Networks is { } networks)
+        {
+            await networks.ClearAsync(CancellationToken.None);
+        }
+
+        Dependencies.Identity.Clear();
+        HostingLog.Left(context.Logger, context.Credentials.Current?.NodeId ?? "", context.Credentials.Current?.Organization ?? "");
+        context.ForgetCluster();
+    }
+
+    // The agent has stopped the tasks. Their containers would stay, because the next cluster does not know them.
+    private async Task RemoveWorkAsync(IReadOnlyList<IExecutor> executors)
+    {
+        using var limit = new CancellationTokenSource(RemovalTimeout, context.Time);
+        foreach (IExecutor executor in executors)
+        {
+            try
+            {
+                await executor.ReconcileAsync([], limit.Token);
+            }
+            catch (Exception e)
+            {
+                string reason = e is OperationCanceledException && limit.IsCancellationRequested
+                    ? $"no response within {RemovalTimeout.TotalSeconds} s" : e.Message;
+                HostingLog.WorkNotRemoved(context.Logger, executor.RuntimeName, reason);
+            }
+        }
+    }
+
     private void RequireLogToForce(NodeCredentials? known)
     {
         if (context.ForcesNewCluster && (known?.Role != NodeRole.Manager || Dependencies.ManagerState is not { HasKeys: true }))
@@ -140,13 +195,11 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
         IReadOnlyList<string> addresses = FindOtherAddresses();
         string shown = string.Join(", ", addresses);
-        int next = 0;
         var join = new JoinOptions { Token = Token, Availability = context.Options.Availability };
         join.MaxTries = Math.Max(join.MaxTries, 2 * addresses.Count);
-        NodeCredentials joined;
         try
         {
-            joined = await context.Enroller.JoinAsync(() => addresses[next++ % addresses.Count], join, linked.Token);
+            return await context.JoinAsync(addresses, join, linked.Token);
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
@@ -160,12 +213,6 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                 $"{e.Message.TrimEnd('.')}. If they have lost their state, start a remaining manager once with --force-new-cluster",
                 e);
         }
-
-        ClusterFormation.ThrowIfRoleUnsupported(joined, Dependencies);
-        Dependencies.Identity.SaveManagers(addresses);
-        Dependencies.Identity.Save(joined);
-        HostingLog.Joined(context.Logger, joined.Organization, joined.Role, joined.NodeId);
-        return joined;
     }
 
     // All managers can have the same list. Nothing listens at the address of this node yet.

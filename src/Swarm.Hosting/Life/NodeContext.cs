@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Api;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Security;
@@ -70,6 +71,27 @@ internal sealed class NodeContext
 
     /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
     public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
+
+    /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
+    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
+    public async Task<NodeCredentials> JoinAsync(IReadOnlyList<string> managers, JoinOptions join, CancellationToken cancellationToken)
+    {
+        int next = 0;
+        NodeCredentials joined = await Enroller.JoinAsync(() => managers[next++ % managers.Count], join, cancellationToken);
+        if (joined.Role == NodeRole.Manager && Dependencies.ManagerState is null)
+        {
+            // Nothing was saved yet, so the node can still join as a worker with the same directory.
+            throw new SwarmException(
+                SwarmErrorCode.Unimplemented,
+                "the join token is for managers, but this node cannot store the state of a manager (SwarmNodeDependencies.ManagerState). "
+                + "Use the worker token. To show it, run 'swarmctl cluster inspect default' on a manager.");
+        }
+
+        Dependencies.Identity.SaveManagers(managers);
+        Dependencies.Identity.Save(joined);
+        HostingLog.Joined(Logger, joined.Organization, joined.Role, joined.NodeId);
+        return joined;
+    }
 
     /// <summary>Creates the options for the next start in a cluster.</summary>
     /// <param name="configure">Changes a copy of the current options.</param>

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-using Grpc.Core;
+using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Security;
 
 namespace Swarm.Hosting.Life;
 
@@ -24,8 +26,16 @@ internal sealed partial class NodeLife : IAsyncDisposable
     private readonly ClusterEntry _entry;
     private readonly ManagerRunner _manager;
     private readonly AgentRunner _agent;
-    private readonly ControlApiConnection _controlApi;
+    private readonly ControlApiInvoker _controlApi;
     private readonly SeededRandom _random;
+    private CancellationTokenSource _stopping = new();
+    private CancellationTokenSource? _managerStart;
+    private CertificateRenewer? _renewer;
+    private Exception? _stopError;
+    private TaskCompletionSource? _entering;
+    private TaskCompletionSource? _leaving;
+    private TaskCompletionSource? _pausing;
+    private TaskCompletionSource? _ending;
     private DateTimeOffset? _timerDue;
     private bool _isStepping;
 
@@ -41,14 +51,14 @@ internal sealed partial class NodeLife : IAsyncDisposable
         _keys = new NodeKeys(context, () => _renewer?.RenewNow());
         _entry = new ClusterEntry(context, _keys, _managers);
         _manager = new ManagerRunner(context, _keys, _address, _managers, telemetry, OnManagerEvent);
-        _agent = new AgentRunner(context, _address, _managers, new AgentObserver(this));
+        _agent = new AgentRunner(context, _address, _managers, this);
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
         telemetry.ManagerAddresses = () => _managers.Addresses;
         telemetry.TaskCounts = () => _agent.TaskCounts;
         telemetry.AgentProblem = () => _agent.Problem;
-        _controlApi = new ControlApiConnection(context, _manager, _managers, telemetry);
-        Client = new SwarmClient(new LocalCallInvoker(() => _controlApi.Invoker), context.Time, SwarmClient.DefaultCallTimeout);
+        _controlApi = new ControlApiInvoker(context, _manager, _managers, telemetry);
+        Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
 
     /// <summary>Gets the running manager part. Null if there is none. Thread-safe.</summary>
@@ -71,6 +81,74 @@ internal sealed partial class NodeLife : IAsyncDisposable
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
     public SwarmNodeState State => _machine.State;
+
+    // The managers to call for a certificate. The manager part of this node forwards the call to the leader, if it knows the leader.
+    private IReadOnlyList<string> ManagersToCall =>
+        _manager.HasLeader || _managers.Others.Count == 0 ? [_address.Local] : _managers.Others;
+
+    // The manager of the current session is reachable. The other known addresses can be old, or belong to nodes that are no longer
+    // managers.
+    private IReadOnlyList<string> ManagersForRenewal =>
+        !_manager.HasLeader && _telemetry.SessionManager is { Length: > 0 } manager ? [manager] : ManagersToCall;
+
+    /// <summary>Loads the identity of the node and starts its parts.</summary>
+    /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
+    /// <param name="cancellationToken">Cancels the start. Everything is stopped again.</param>
+    public async Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
+    {
+        var entering = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _entering = entering;
+        _telemetry.Reset();
+        Step(new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster));
+        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.CancelEnter()))))
+        {
+            await entering.Task;
+        }
+    }
+
+    /// <summary>Leaves the cluster and deletes its state.</summary>
+    /// <param name="force">True to leave without a demotion.</param>
+    /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
+    public async Task LeaveAsync(bool force, CancellationToken cancellationToken)
+    {
+        TaskCompletionSource leaving = _leaving ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Step(new NodeLifeInput.Leave(force));
+        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.CancelLeave()))))
+        {
+            await leaving.Task;
+        }
+    }
+
+    /// <summary>Stops all parts. The node stays in its cluster, and can enter it again. Its tasks continue where possible.</summary>
+    /// <exception cref="SwarmException">The node is not running.</exception>
+    /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
+    public Task PauseAsync()
+    {
+        TaskCompletionSource pausing = _pausing ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Step(new NodeLifeInput.Pause());
+        return pausing.Task;
+    }
+
+    /// <summary>Stops the node permanently.</summary>
+    /// <param name="endTasks">True to stop the tasks of the node.</param>
+    public Task StopAsync(bool endTasks)
+    {
+        TaskCompletionSource ending = _ending ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Step(new NodeLifeInput.Stop(endTasks));
+        return ending.Task;
+    }
+
+    /// <summary>Creates a connection to a manager, for <see cref="SwarmNode.ConnectToManagerAsync"/>.</summary>
+    public IRpcConnection ConnectToManager(int attempt)
+    {
+        if (_context.Credentials.Current is null)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, "the node does not belong to a cluster");
+        }
+
+        IReadOnlyList<string> managers = ManagersToCall;
+        return _context.CreateConnector().Connect(managers[attempt % managers.Count], SwarmRoleNames.Manager);
+    }
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync()
@@ -155,7 +233,7 @@ internal sealed partial class NodeLife : IAsyncDisposable
                 Run(StartAgentAsync, static e => new NodeLifeInput.AgentFailed(e));
                 break;
             case NodeLifeOutput.StopAgent stop:
-                Run(() => StopAgentAsync(stop.EndTasks), e => OnStopFailed(e, new NodeLifeInput.AgentStopped()));
+                StopPart(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped());
                 break;
             case NodeLifeOutput.StartManager:
                 Run(StartManagerAsync, e => new NodeLifeInput.ManagerFailed(e, _managers.KnewOthers()));
@@ -164,7 +242,7 @@ internal sealed partial class NodeLife : IAsyncDisposable
                 _managerStart?.Cancel();
                 break;
             case NodeLifeOutput.StopManager:
-                Run(StopManagerAsync, e => OnStopFailed(e, new NodeLifeInput.ManagerStopped()));
+                StopPart(_manager.StopAsync, new NodeLifeInput.ManagerStopped());
                 break;
             case NodeLifeOutput.DeleteManagerData:
                 Run(DeleteManagerData, static e => new NodeLifeInput.ManagerDataDeleted(e));
@@ -173,7 +251,7 @@ internal sealed partial class NodeLife : IAsyncDisposable
                 _stopping.Cancel();
                 break;
             case NodeLifeOutput.DeleteIdentity:
-                DeleteIdentity();
+                _entry.DeleteIdentity();
                 break;
             case NodeLifeOutput.Close close:
                 Run(() => CloseAsync(close.DeletesState), static e => new NodeLifeInput.Closed(e));
@@ -201,5 +279,128 @@ internal sealed partial class NodeLife : IAsyncDisposable
         }
 
         Step(result);
+    }
+
+    private Task<NodeLifeInput> LoadIdentity()
+    {
+        if (_stopping.IsCancellationRequested)
+        {
+            _stopping.Dispose();
+            _stopping = new CancellationTokenSource();
+        }
+
+        return _entry.LoadAsync(_stopping.Token);
+    }
+
+    private void StartRenewal()
+    {
+        SwarmNodeDependencies dependencies = _context.Dependencies;
+        _renewer = new CertificateRenewer(
+            _context.Enroller, _context.Credentials, dependencies.Identity, dependencies.Issuer, _context.Mailbox, _random.Fork(),
+            () => ManagersForRenewal, _context.Logger, _telemetry)
+        {
+            RootReplacing = _manager.ReplaceRootKey,
+            Renewed = () =>
+            {
+                _agent.ReopenSession();
+                Step(new NodeLifeInput.CertificateRenewed(_context.Current.Role));
+            },
+        };
+        _renewer.Start(_stopping.Token);
+        _controlApi.Open();
+    }
+
+    private async Task<NodeLifeInput> StartAgentAsync()
+    {
+        await _agent.StartAsync(() => Manager is null ? null : _address.Local, _random, _stopping.Token);
+        return new NodeLifeInput.AgentStarted();
+    }
+
+    private Task StopAgentAsync(bool endTasks)
+    {
+        string tasks = endTasks ? "now stops its tasks" : "leaves its tasks running where possible";
+        HostingLog.Stops(_context.Logger, _context.Current.NodeId, tasks);
+        return _agent.StopAsync(endTasks);
+    }
+
+    private async Task<NodeLifeInput> StartManagerAsync()
+    {
+        (ClusterBootstrap? bootstrap, bool isNewCluster) = _entry.TakeBootstrap();
+        using var start = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        _managerStart = start;
+        try
+        {
+            await _manager.StartAsync(bootstrap, isNewCluster, _stopping.Token, start.Token);
+        }
+        finally
+        {
+            _managerStart = null;
+        }
+
+        if (isNewCluster && NodeAddresses.LacksAddress(_context.Options.Advertise, _context.Options.Listen))
+        {
+            HostingLog.OnlyLocalAddress(_context.Logger, _address.Advertised);
+        }
+
+        _agent.AddManagers([_address.Local]);
+        return new NodeLifeInput.ManagerStarted();
+    }
+
+    private Task<NodeLifeInput> DeleteManagerData()
+    {
+        _keys.DeleteManagerData();
+        return Task.FromResult<NodeLifeInput>(new NodeLifeInput.ManagerDataDeleted());
+    }
+
+    private async void Demote()
+    {
+        string nodeId = _context.Current.NodeId;
+        try
+        {
+            if (Manager is null)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the manager part of this node is not running ({_telemetry.ManagerProblem}). "
+                        + $"First run 'swarmctl node demote {nodeId}' on another manager.");
+            }
+
+            await Client.Nodes.UpdateAsync(nodeId, static spec => spec.DesiredRole = NodeRole.Worker, _stopping.Token);
+        }
+        catch (Exception e)
+        {
+            Step(new NodeLifeInput.DemotionFailed(e));
+        }
+    }
+
+    private async Task<NodeLifeInput> CloseAsync(bool deletesState)
+    {
+        await (_renewer?.StopAsync() ?? Task.CompletedTask);
+        _renewer = null;
+        await _controlApi.CloseAsync();
+        _keys.Close();
+        if (deletesState)
+        {
+            await _entry.DeleteClusterStateAsync();
+        }
+
+        Exception? error = _stopError;
+        _stopError = null;
+        return new NodeLifeInput.Closed(error);
+    }
+
+    // Stop all other parts, even if one part fails to stop. The user receives the first error.
+    private async void StopPart(Func<Task> stop, NodeLifeInput stopped)
+    {
+        try
+        {
+            await stop();
+        }
+        catch (Exception e)
+        {
+            _stopError ??= e;
+        }
+
+        Step(stopped);
     }
 }

@@ -55,3 +55,14 @@ internal sealed class ManagerAddress(Func<SwarmNodeOptions> getOptions, INodeTra
     /// <summary>Checks whether an address belongs to the manager part of this node. False if there is none. Thread-safe.</summary>
     public bool IsOwn(string address) => _advertised is { } advertised && (address == advertised || address == Local);
 }
+
+/// <summary>
+/// Replaces the advertised address of this manager with its listen address. This machine may not be able to reach its own advertised
+/// address, for example behind NAT.
+/// </summary>
+/// <param name="inner">Opens the connections.</param>
+/// <param name="own">The addresses of this manager.</param>
+internal sealed class OwnAddressConnector(IRpcConnector inner, ManagerAddress own) : IRpcConnector
+{
+    public IRpcConnection Connect(string address, string serverName) => inner.Connect(own.IsOwn(address) ? own.Local : address, serverName);
+}

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -31,8 +32,8 @@ internal sealed class ManagerRunner(
 
     private const ulong FirstManagerStream = 1000;
     private readonly ManagerLogStore _logs = new(context, keys, address, managers);
-    private ManagerPart? _part;
-    private volatile ManagerPart? _running;
+    private StartedManager? _part;
+    private volatile StartedManager? _running;
     private ulong _starts;
 
     /// <summary>Gets the manager part. Null if it is not running. Thread-safe.</summary>
@@ -62,7 +63,7 @@ internal sealed class ManagerRunner(
     {
         address.Select();
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
-        ManagerPart part = Dependencies.ManagerState is null ? CreateInMemory(bootstrap!)
+        StartedManager part = Dependencies.ManagerState is null ? CreateInMemory(bootstrap!)
             : CreateReplicated(bootstrap, isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken), stopping);
         _part = part;
         bool isSaving = false;
@@ -123,7 +124,23 @@ internal sealed class ManagerRunner(
         await part.DisposeAsync();
     }
 
-    private static async Task BeginAsync(ManagerPart part, CancellationToken cancellationToken)
+    // The node that created the cluster has a file with the root key. After a change of the root, this key is wrong. Only a manager without
+    // a log needs the new key: the log contains it.
+    public void ReplaceRootKey(ByteString rootPem)
+    {
+        INodeIdentityStore identity = Dependencies.Identity;
+        RootCA? root = Manager?.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa;
+        if (Dependencies.ManagerState is null && root is { CaKey.IsEmpty: false } && root.CaCert.Equals(rootPem))
+        {
+            identity.SaveRoot(new CertificateKeyPair(root.CaCert, root.CaKey));
+        }
+        else
+        {
+            identity.RemoveRootKey();
+        }
+    }
+
+    private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, part.Stopping);
         try
@@ -186,14 +203,14 @@ internal sealed class ManagerRunner(
         return Dependencies.Transport.ServeAsync(options, context.Credentials, cancellationToken);
     }
 
-    private ManagerPart CreateInMemory(ClusterBootstrap bootstrap)
+    private StartedManager CreateInMemory(ClusterBootstrap bootstrap)
     {
         Mailbox mailbox = Dependencies.Mailboxes.Create("log");
         var log = Dependencies.Proposer is { } create ? new InMemoryClusterLog(create(mailbox)) : new InMemoryClusterLog(mailbox);
         return Create(log, bootstrap, new SeededRandom(Dependencies.Seed, 1).NextUInt64());
     }
 
-    private ManagerPart CreateReplicated(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
+    private StartedManager CreateReplicated(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
     {
         // These random numbers identify requests. They must not repeat after this node becomes a manager again.
         var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
@@ -206,7 +223,7 @@ internal sealed class ManagerRunner(
             UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
             FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
         };
-        ManagerPart part = Create(consensus, bootstrap, random.NextUInt64());
+        StartedManager part = Create(consensus, bootstrap, random.NextUInt64());
         var announcer = new AddressAnnouncer(context, address, part.Manager, consensus);
         part.Announcer = announcer;
         consensus.Members.Removed += (_, _) => Post(part, () => OnMemberRemoved(part, consensus));
@@ -235,7 +252,7 @@ internal sealed class ManagerRunner(
         return part;
     }
 
-    private ManagerPart Create(ClusterLog log, ClusterBootstrap? bootstrap, ulong seed)
+    private StartedManager Create(ClusterLog log, ClusterBootstrap? bootstrap, ulong seed)
     {
         var manager = new SwarmManager(
             Dependencies.Manager,
@@ -247,10 +264,10 @@ internal sealed class ManagerRunner(
             Dependencies.Issuer,
             seed,
             Dependencies.Loggers);
-        return new ManagerPart(manager, log, new LocalControl(manager, context.Credentials, Dependencies.Mailboxes));
+        return new StartedManager(manager, log, new LocalControl(manager, context.Credentials, Dependencies.Mailboxes));
     }
 
-    private void OnMemberRemoved(ManagerPart part, ManagerConsensus consensus)
+    private void OnMemberRemoved(StartedManager part, ManagerConsensus consensus)
     {
         if (!part.Stopping.IsCancellationRequested)
         {
@@ -260,11 +277,85 @@ internal sealed class ManagerRunner(
     }
 
     // An event can arrive after the manager part has stopped.
-    private void Post(ManagerPart part, Action work) => context.Mailbox.Post(() =>
+    private void Post(StartedManager part, Action work) => context.Mailbox.Post(() =>
     {
         if (_part == part)
         {
             work();
         }
     });
+}
+
+/// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
+internal sealed class StartedManager(SwarmManager manager, ClusterLog log, LocalControl local) : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stopping = new();
+
+    public SwarmManager Manager => manager;
+
+    public LocalControl Local => local;
+
+    /// <summary>Gets the replicated log. Null if the log is in memory.</summary>
+    public ManagerConsensus? Consensus => log as ManagerConsensus;
+
+    /// <summary>Gets or sets the server for other nodes. Null before it is started.</summary>
+    public IAsyncDisposable? Server { get; set; }
+
+    /// <summary>Gets or sets the object that reports a new address of this manager. Null if the log is in memory.</summary>
+    public AddressAnnouncer? Announcer { get; set; }
+
+    /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
+    public WorkerIntroducer? Introducer { get; set; }
+
+    /// <summary>Gets or sets the work that publishes the join tokens. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task Publishing { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets or sets the work that measures the start of tasks. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task Telemetry { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets a token that is cancelled when the manager part must stop, for any reason.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>Gets the error with which the log failed. Null if the log works, or if the manager was removed from the group.</summary>
+    public Exception? Failure { get; private set; }
+
+    /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
+    /// <param name="nodeId">The id of this node.</param>
+    public IReadOnlyList<string> GetOthers(string nodeId) => Consensus is { Members: { } members }
+        ? [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)]
+        : [];
+
+    /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
+    public void RequestStop(Exception? failure)
+    {
+        Failure ??= failure;
+        _stopping.Cancel();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // Stop each part, even if another part fails to stop.
+        _stopping.Cancel();
+        try
+        {
+            await (Announcer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await Publishing;
+            await Telemetry;
+            await (Introducer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await local.DisposeAsync();
+            await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+        finally
+        {
+            try
+            {
+                await manager.DisposeAsync();
+            }
+            finally
+            {
+                await log.DisposeAsync();
+                _stopping.Dispose();
+            }
+        }
+    }
 }

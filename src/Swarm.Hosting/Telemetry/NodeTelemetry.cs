@@ -17,6 +17,15 @@ internal sealed class NodeTelemetry : IDisposable
 {
     public static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
 
+    public volatile SwarmNodePhase Phase;
+    public volatile SwarmNodeState State;
+
+    /// <summary>The reason why the node is locked or cannot start. Otherwise empty.</summary>
+    public volatile string StateReason = "";
+
+    /// <summary>The reason why the manager part is not running although the node must be a manager. Otherwise empty.</summary>
+    public volatile string ManagerProblem = "";
+
     // The start of a task can include the download of an image.
     private static readonly InstrumentAdvice<double> StartDurations = new()
     {
@@ -31,11 +40,7 @@ internal sealed class NodeTelemetry : IDisposable
     private readonly Counter<long> _sessionsLost;
     private readonly Counter<long> _renewals;
     private volatile SessionState _session = new("", "");
-    private volatile SwarmNodePhase _phase;
-    private volatile SwarmNodeState _state;
-    private volatile string _stateReason = "";
     private volatile string _renewalProblem = "";
-    private volatile string _managerProblem = "";
     private ImmutableSortedDictionary<string, string> _executors = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
 
     public NodeTelemetry(NodeContext context)
@@ -58,7 +63,7 @@ internal sealed class NodeTelemetry : IDisposable
             _meter.CreateHistogram(
                 "swarm.cluster.task.start.duration", "s", "Time from the creation of a task until it runs", null, StartDurations),
             NodeTags);
-        new ClusterMetrics(() => _phase == SwarmNodePhase.Running ? Manager() : null, NodeTags, context.Time).AddTo(_meter);
+        new ClusterMetrics(() => Phase == SwarmNodePhase.Running ? Manager() : null, NodeTags, context.Time).AddTo(_meter);
     }
 
     /// <summary>Gets the object that measures the start of tasks on the leader.</summary>
@@ -77,35 +82,6 @@ internal sealed class NodeTelemetry : IDisposable
     /// <summary>Gets or sets a function that returns why the node cannot run new tasks. Empty if there is no problem.</summary>
     public Func<string> AgentProblem { get; set; } = static () => "";
 
-    public SwarmNodePhase Phase
-    {
-        get => _phase;
-        set => _phase = value;
-    }
-
-    public SwarmNodeState State
-    {
-        get => _state;
-        set => _state = value;
-    }
-
-    /// <summary>Gets or sets the reason why the node is locked or cannot start. Otherwise empty.</summary>
-    public string StateReason
-    {
-        get => _stateReason;
-        set => _stateReason = value;
-    }
-
-    /// <summary>
-    /// Gets or sets the reason why the manager part is not running although the node must be a manager. Empty if it is running or not
-    /// needed.
-    /// </summary>
-    public string ManagerProblem
-    {
-        get => _managerProblem;
-        set => _managerProblem = value;
-    }
-
     /// <summary>Gets the address of the manager with which the agent has a session. Empty if there is no session.</summary>
     public string SessionManager => _session.Manager;
 
@@ -113,7 +89,7 @@ internal sealed class NodeTelemetry : IDisposable
     public void Reset()
     {
         _session = new SessionState("", "");
-        (_renewalProblem, _managerProblem, _stateReason) = ("", "", "");
+        (_renewalProblem, ManagerProblem, StateReason) = ("", "", "");
     }
 
     public void SessionOpened(string manager)
@@ -146,23 +122,23 @@ internal sealed class NodeTelemetry : IDisposable
         SwarmManager? manager = Manager();
         NodeCredentials? credentials = _context.Credentials.Current;
         return new SwarmNodeStatus(
-            _phase,
+            Phase,
             credentials?.NodeId ?? "",
             credentials?.Organization ?? "",
             credentials?.Role ?? NodeRole.Worker,
-            _phase == SwarmNodePhase.Running ? session.Manager : "",
+            Phase == SwarmNodePhase.Running ? session.Manager : "",
             manager is not null,
             manager is not null && manager.ManagerStatuses.Members.Any(m => m.IsLeader),
             session.Problem)
         {
-            State = _state,
-            StateReason = _stateReason,
+            State = State,
+            StateReason = StateReason,
             CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,
-            ManagerProblem = _managerProblem,
+            ManagerProblem = ManagerProblem,
             AgentProblem = AgentProblem(),
-            Managers = _state is SwarmNodeState.Worker or SwarmNodeState.Manager
+            Managers = State is SwarmNodeState.Worker or SwarmNodeState.Manager
                 ? ManagerAddresses()
                 : ImmutableSortedDictionary<string, string>.Empty,
             Executors = Volatile.Read(ref _executors),
@@ -183,7 +159,7 @@ internal sealed class NodeTelemetry : IDisposable
         [new("swarm.node.id", _context.Credentials.Current?.NodeId ?? ""), new("swarm.node.name", _context.Options.NodeName)];
 
     private IEnumerable<Measurement<long>> Ready() =>
-        _phase == SwarmNodePhase.Stopped ? [] : [new Measurement<long>(Status().IsReady ? 1 : 0, NodeTags())];
+        Phase == SwarmNodePhase.Stopped ? [] : [new Measurement<long>(Status().IsReady ? 1 : 0, NodeTags())];
 
     private IEnumerable<Measurement<long>> Tasks() => TaskCounts().Select(
         c => new Measurement<long>(c.Value, [.. NodeTags(), new("state", c.Key.ToString().ToLowerInvariant())]));

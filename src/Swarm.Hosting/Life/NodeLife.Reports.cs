@@ -1,64 +1,88 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Specs;
 
 namespace Swarm.Hosting.Life;
 
-/// <content>The calls of the user, and what the node reports.</content>
-internal sealed partial class NodeLife
+/// <content>What the agent reports to the node, and what the node reports to its user and its log.</content>
+internal sealed partial class NodeLife : IAgentObserver
 {
-    private TaskCompletionSource? _entering;
-    private TaskCompletionSource? _leaving;
-    private TaskCompletionSource? _pausing;
-    private TaskCompletionSource? _ending;
-
-    /// <summary>Loads the identity of the node and starts its parts.</summary>
-    /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
-    /// <param name="cancellationToken">Cancels the start. Everything is stopped again.</param>
-    public async Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
+    void IAgentObserver.OnSessionOpened(string sessionId, string manager)
     {
-        var entering = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _entering = entering;
-        _telemetry.Reset();
-        Step(new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster));
-        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.CancelEnter()))))
+        HostingLog.SessionOpened(_context.Logger, manager);
+        _telemetry.SessionOpened(manager);
+        PostAgentEvent(() =>
         {
-            await entering.Task;
-        }
+            _managers.OnSessionOpened();
+            Step(new NodeLifeInput.SessionOpened());
+        });
     }
 
-    /// <summary>Leaves the cluster and deletes its state.</summary>
-    /// <param name="force">True to leave without a demotion.</param>
-    /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
-    public async Task LeaveAsync(bool force, CancellationToken cancellationToken)
+    void IAgentObserver.OnSessionLost(SwarmErrorCode code, string reason)
     {
-        TaskCompletionSource leaving = _leaving ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Step(new NodeLifeInput.Leave(force));
-        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.CancelLeave()))))
+        if (!_agent.HasManagers)
         {
-            await leaving.Task;
+            // This is the start of the only manager. The agent connects as soon as the manager part is running.
+            return;
         }
+
+        bool isRejected = RpcErrors.IsNodeRemovedError(code, reason);
+        _telemetry.SessionLost(reason);
+        if (!isRejected)
+        {
+            string hint = code == SwarmErrorCode.NotFound
+                ? " (the node was removed, or the manager lost its state at a restart. "
+                    + "To return to the cluster, the node must join again with an empty state directory)"
+                : " (the node tries again automatically)";
+            HostingLog.SessionLost(_context.Logger, code, reason, hint);
+        }
+
+        PostAgentEvent(() =>
+        {
+            if (isRejected)
+            {
+                Step(new NodeLifeInput.NodeRejected());
+            }
+
+            // A manager without a leader may have been demoted. Since then, all other managers may have been replaced.
+            if (!_manager.HasLeader)
+            {
+                _managers.OnSessionLost(_stopping.Token);
+            }
+        });
     }
 
-    /// <summary>Stops all parts. The node stays in its cluster, and can enter it again. Its tasks continue where possible.</summary>
-    /// <exception cref="SwarmException">The node is not running.</exception>
-    /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
-    public Task PauseAsync()
-    {
-        TaskCompletionSource pausing = _pausing ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Step(new NodeLifeInput.Pause());
-        return pausing.Task;
-    }
+    void IAgentObserver.OnExecutorDescribed(string executor, string problem) => _telemetry.ExecutorDescribed(executor, problem);
 
-    /// <summary>Stops the node permanently.</summary>
-    /// <param name="endTasks">True to stop the tasks of the node.</param>
-    public Task StopAsync(bool endTasks)
+    void IAgentObserver.OnNodeChanged(Node node) => PostAgentEvent(() => _renewer?.OnNodeChanged(node));
+
+    void IAgentObserver.OnRootCaChanged(ByteString rootCaPem) => PostAgentEvent(() => _renewer?.OnRootChanged(rootCaPem));
+
+    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> managers) => PostAgentEvent(() =>
     {
-        TaskCompletionSource ending = _ending ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Step(new NodeLifeInput.Stop(endTasks));
-        return ending.Task;
-    }
+        _managers.OnManagersChanged(managers);
+        if (Manager is not null && !managers.Any(m => _address.IsOwn(m.Peer?.Addr ?? "")))
+        {
+            // The other managers do not know the new address of this manager yet. If they also get new addresses, the agent knows no other
+            // manager.
+            _agent.AddManagers([_address.Local]);
+        }
+    });
+
+    // The agent reports in its own mailbox. The state of the node changes only in the node's mailbox.
+    private void PostAgentEvent(Action work) => _context.Mailbox.Post(() =>
+    {
+        // An event can arrive after the agent has stopped. It may belong to a cluster that the node has left.
+        if (!_stopping.IsCancellationRequested)
+        {
+            work();
+        }
+    });
 
     private static void Complete(ref TaskCompletionSource? call, Exception? error)
     {

@@ -1,15 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
+using Swarm.Client;
 using Swarm.Core;
 
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Sends each call to the manager that the node can use at that time. If there is none, the calls fail. Thread-safe.
+/// Sends each call of the host program to the manager that the node can use at that time: its own manager part, or another manager. If there
+/// is none, the calls fail. Calls are thread-safe. The other members are used in the node's mailbox.
 /// </summary>
-/// <param name="current">Returns the call invoker for a manager. Null if the node is not running.</param>
-internal sealed class LocalCallInvoker(Func<CallInvoker?> current) : CallInvoker
+#pragma warning disable CA1001 // CloseAsync disposes the connection.
+internal sealed class ControlApiInvoker(NodeContext context, ManagerRunner manager, KnownManagers managers, NodeTelemetry telemetry) : CallInvoker
+#pragma warning restore CA1001
 {
+    private volatile ClusterConnection? _others;
+
+    /// <summary>Allows calls to other managers, with the certificate of the node in its current cluster.</summary>
+    public void Open() => _others = new ClusterConnection(context.CreateConnector(), () => managers.Others);
+
+    /// <summary>Closes the connections to other managers.</summary>
+    public ValueTask CloseAsync() => Interlocked.Exchange(ref _others, null)?.DisposeAsync() ?? ValueTask.CompletedTask;
+
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
         Require().BlockingUnaryCall(method, host, options, request);
@@ -30,7 +41,9 @@ internal sealed class LocalCallInvoker(Func<CallInvoker?> current) : CallInvoker
         Method<TRequest, TResponse> method, string? host, CallOptions options) =>
         Require().AsyncDuplexStreamingCall(method, host, options);
 
-    private CallInvoker Require() => current()
+    // The other managers accept the calls of a worker only if the cluster allows them.
+    private CallInvoker Require() => manager.ControlApi
+        ?? (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 ? _others?.Invoker : null)
         ?? throw new SwarmException(
             SwarmErrorCode.Unavailable,
             "the node is not running, so it cannot send requests to the cluster. Start the host first. "
