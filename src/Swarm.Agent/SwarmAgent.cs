@@ -102,7 +102,10 @@ public sealed class SwarmAgent : IAsyncDisposable
         _managers = managers;
         _observer = observer ?? new NoObserver();
         var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
-        _dependencies = new NodeDependencies((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes!.GetPath(id));
+        _dependencies = new NodeDependencies((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes!.GetPath(id))
+        {
+            WhenVolumesAvailable = (task, token) => _volumes!.WaitAsync(task, token),
+        };
         Mailbox pluginMailbox = options.VolumePlugins is null ? _mailbox : mailboxes.Create($"volumes-{options.NodeId}");
         _volumes = new NodeVolumes(options, _mailbox, pluginMailbox, _logger, _stopping.Token)
         {
@@ -125,7 +128,6 @@ public sealed class SwarmAgent : IAsyncDisposable
         _tasks = new TaskSet(options, executors, _dependencies, _writer, _mailbox, executorMailboxes, _logger)
         {
             IsExecutorReady = (executor, task) => _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerCore.HasNetworks(task)),
-            WhenVolumesAvailable = _volumes.WaitAsync,
             Ended = _volumes.Continue,
         };
         _reporter = new StatusReporter(options, _mailbox, _logger);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Assignments;
 using Swarm.Agent.Threading;
 using Swarm.Core;
 using Swarm.Runtime;
@@ -26,7 +27,7 @@ internal sealed class TaskRunner
     internal TaskRunner(
         TaskManagerCore core,
         Func<ITaskController?> createController,
-        ITaskNetworks networks,
+        NodeDependencies node,
         StateWriter writer,
         Mailbox mailbox,
         Mailbox executorMailbox,
@@ -36,9 +37,8 @@ internal sealed class TaskRunner
         (_core, _createController, _mailbox, ExecutorMailbox) = (core, createController, mailbox, executorMailbox);
         _clock = new MonotonicClock(mailbox.Time);
         _timer = new MailboxTimer(mailbox, () => _clock.Stamp, _signal.Set);
-        _steps = new TaskStepExecutor(core, networks, writer, mailbox, executorMailbox, _clock, logger)
+        _steps = new TaskStepExecutor(core, node, writer, mailbox, executorMailbox, _clock, logger)
         {
-            WhenVolumesAvailable = (task, token) => WhenVolumesAvailable(task, token),
             StatusSaved = () => statusSaved(this),
         };
     }
@@ -48,9 +48,6 @@ internal sealed class TaskRunner
     /// <see cref="Update"/>.
     /// </summary>
     internal Func<bool> IsExecutorReady { get; init; } = static () => true;
-
-    /// <summary>Waits until the cluster volumes of a task are available.</summary>
-    internal Func<ApiTask, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
 
     internal string Id => _core.Task.Id;
 

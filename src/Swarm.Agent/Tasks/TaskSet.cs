@@ -16,7 +16,7 @@ internal sealed partial class TaskSet
 {
     private readonly SwarmAgentOptions _options;
     private readonly IReadOnlyList<IExecutor> _executors;
-    private readonly ITaskDependencies _dependencies;
+    private readonly NodeDependencies _dependencies;
     private readonly StateWriter _writer;
     private readonly Mailbox _mailbox;
     private readonly ExecutorMailboxes _executorMailboxes;
@@ -29,7 +29,7 @@ internal sealed partial class TaskSet
     internal TaskSet(
         SwarmAgentOptions options,
         IReadOnlyList<IExecutor> executors,
-        ITaskDependencies dependencies,
+        NodeDependencies dependencies,
         StateWriter writer,
         Mailbox mailbox,
         ExecutorMailboxes executorMailboxes,
@@ -58,9 +58,6 @@ internal sealed partial class TaskSet
     /// Gets whether an executor can get a task. If not, the task waits. Call <see cref="ContinueWaiting"/> after the result has changed.
     /// </summary>
     internal Func<IExecutor, ApiTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
-
-    /// <summary>Waits until the cluster volumes of a task are available. Called from any thread.</summary>
-    internal Func<ApiTask, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
 
     /// <summary>Called after the work of a task has ended.</summary>
     internal Action Ended { get; init; } = static () => { };
@@ -257,7 +254,7 @@ internal sealed partial class TaskSet
         var runner = new TaskRunner(
             core,
             () => CreateController(core, stored),
-            _dependencies.Networks,
+            _dependencies,
             _writer,
             _mailbox,
             _executorMailboxes.Next(),
@@ -265,7 +262,6 @@ internal sealed partial class TaskSet
             OnStatusSaved)
         {
             IsExecutorReady = () => IsReady(stored),
-            WhenVolumesAvailable = WhenVolumesAvailable,
         };
         _runners.Add(stored.Task.Id, runner);
         Count(runner, core.SavedStatus.State);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
+using Swarm.Agent.Assignments;
 using Swarm.Core;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -12,14 +13,14 @@ namespace Swarm.Agent.Tasks;
 /// a time. The code of the executor runs in another mailbox, because it can block.
 /// </summary>
 /// <param name="core">Receives the result of each step.</param>
-/// <param name="networks">The networks of the node.</param>
+/// <param name="node">The networks and the volumes of the node.</param>
 /// <param name="writer">Writes the state to disk.</param>
 /// <param name="mailbox">The agent's mailbox.</param>
 /// <param name="executorMailbox">The mailbox for the code of the executor.</param>
 /// <param name="clock">The clock for the results.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class TaskStepExecutor(
-    TaskManagerCore core, ITaskNetworks networks, StateWriter writer, Mailbox mailbox, Mailbox executorMailbox, MonotonicClock clock, ILogger logger)
+    TaskManagerCore core, NodeDependencies node, StateWriter writer, Mailbox mailbox, Mailbox executorMailbox, MonotonicClock clock, ILogger logger)
 {
     private readonly RuntimeStatusReader _statusReader = new(core.Task.Id, logger);
     private CancellationTokenSource? _callEnd;
@@ -32,9 +33,6 @@ internal sealed class TaskStepExecutor(
 
     /// <summary>The controller of the task. Null for a rejected task, and while the executor is not ready.</summary>
     public ITaskController? Controller { get; set; }
-
-    /// <summary>Waits until the cluster volumes of a task are available.</summary>
-    public required Func<ApiTask, CancellationToken, Task> WhenVolumesAvailable { get; init; }
 
     /// <summary>Called after each status is on disk.</summary>
     public required Action StatusSaved { get; init; }
@@ -110,7 +108,7 @@ internal sealed class TaskStepExecutor(
     private async Task DrainAsync()
     {
         _isDraining = true;
-        if (await CallAsync(token => networks.DrainAsync(core.Task, token)) is { } error and not OperationCanceledException)
+        if (await CallAsync(token => node.Networks.DrainAsync(core.Task, token)) is { } error and not OperationCanceledException)
         {
             TaskRunnerLog.DrainFailed(logger, Id, error.Message);
         }
@@ -161,7 +159,7 @@ internal sealed class TaskStepExecutor(
 
     private async Task ReleaseAsync()
     {
-        Exception? error = await CallAsync(token => networks.ReleaseAsync(Id, token));
+        Exception? error = await CallAsync(token => node.Networks.ReleaseAsync(Id, token));
         if (error is not null)
         {
             TaskRunnerLog.ReleaseFailed(logger, Id, error.Message);
@@ -193,7 +191,7 @@ internal sealed class TaskStepExecutor(
     // After a restart of the machine, a prepared task must wait for its volumes again.
     private async Task CallWithVolumesAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)
     {
-        await WhenVolumesAvailable(core.Task, cancellationToken);
+        await node.WhenVolumesAvailable(core.Task, cancellationToken);
         await call(cancellationToken);
     }
 
