@@ -63,7 +63,7 @@ public sealed class RpcServer : IAsyncDisposable
         _credentials = credentials;
         _loggers = loggers ?? NullLoggerFactory.Instance;
         _logger = _loggers.CreateLogger<RpcServer>();
-        _authorizer = new CallerAuthorizer(Authorization(RemotePeer));
+        _authorizer = new CallerAuthorizer(options, credentials, options.Time);
         _handshakes = new ConnectionQuota(options.MaxHandshakes, OnExcessConnection);
         _handshakeQueue = new HandshakeQueue(2 * Environment.ProcessorCount, options.HandshakeTimeout, options.Time);
         _anonymousConnections = new ConnectionQuota(options.AnonymousCallers.MaxConnections, OnExcessConnection);
@@ -206,20 +206,10 @@ public sealed class RpcServer : IAsyncDisposable
         Interceptor[] interceptors =
         [
             new ErrorMappingInterceptor(_loggers.CreateLogger<ErrorMappingInterceptor>()),
-            new AuthorizationInterceptor(Authorization(peer)),
+            new AuthorizationInterceptor(_authorizer, peer),
         ];
         return [.. services.Select(s => s.With(interceptors))];
     }
-
-    private AuthorizationOptions Authorization(Func<ServerCallContext, PeerIdentity> peer) => new()
-    {
-        Credentials = _credentials,
-        Peer = peer,
-        Roles = _options.Roles,
-        IsBlacklisted = _options.IsBlacklisted,
-        WorkerClientRole = _options.WorkerClientRole,
-        Time = _options.Time,
-    };
 
     private TlsHandshakeCallbackOptions Handshake(bool askClient) => new()
     {

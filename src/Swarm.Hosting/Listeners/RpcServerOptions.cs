@@ -1,14 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
 using Grpc.Core;
-using Swarm.Api;
 using Swarm.Core;
 using Swarm.Security;
 
 namespace Swarm.Rpc.Server;
 
 /// <summary>Options for an <see cref="RpcServer"/>. Do not change them after the server is created.</summary>
-public sealed class RpcServerOptions
+public sealed class RpcServerOptions : CallerRules
 {
     /// <summary>Gets or sets the address of the remote API, IP:PORT. Port 0 selects any free port. Null: no remote API.</summary>
     public string? RemoteAddress { get; set; }
@@ -38,32 +36,6 @@ public sealed class RpcServerOptions
     /// Gets or sets the services of the control socket. A user who can open the socket (mode 0600) can call all their methods.
     /// </summary>
     public IReadOnlyList<ServerServiceDefinition> LocalServices { get; set; } = [];
-
-    /// <summary>
-    /// Gets or sets a function that returns true for the id of a node that was removed from the cluster, or of a client that was revoked.
-    /// Its certificate is rejected. The server calls this function for each call, on any thread. Default: there is no such id.
-    /// </summary>
-    public Func<string, bool> IsBlacklisted { get; set; } = static _ => false;
-
-    /// <summary>
-    /// Gets or sets a function that returns true if a certificate is the last certificate of a node or client. Its arguments are the id in
-    /// the certificate, and the certificate in PEM. The server accepts such a certificate, also if it belongs to a former root. If it has
-    /// expired, the node can only renew it. The function can be called on any thread. Default: false for all certificates.
-    /// </summary>
-    public Func<string, ByteString, bool> IsLastCertificate { get; set; } = static (_, _) => false;
-
-    /// <summary>
-    /// Gets or sets a function that returns the role of a worker that calls a method for clients: <see cref="CallerRole.Client"/>,
-    /// <see cref="CallerRole.ReadOnlyClient"/>, or <see cref="CallerRole.None"/> to reject the call. If the function throws a
-    /// <c>SwarmException</c>, the worker receives this error. Default: None.
-    /// </summary>
-    public Func<CallerRole> WorkerClientRole { get; set; } = static () => CallerRole.None;
-
-    /// <summary>
-    /// Gets or sets a function that returns which callers may call a method. The default, <see cref="MethodRoles.Of"/>, supports only the
-    /// methods of the Swarm API. To serve other methods, set your own function.
-    /// </summary>
-    public Func<string, AllowedCallers> Roles { get; set; } = MethodRoles.Of;
 
     /// <summary>Gets or sets the clock that is used to validate certificates. Default: the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;

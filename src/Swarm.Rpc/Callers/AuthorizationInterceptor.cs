@@ -8,17 +8,14 @@ namespace Swarm.Rpc;
 /// Server interceptor that identifies the caller and rejects callers that may not call the method. The service reads the identity of the
 /// caller with <see cref="ServerCallContextExtensions.GetCaller"/>.
 /// </summary>
-/// <param name="options">The options for these checks.</param>
 /// <remarks>
 /// A certificate is accepted if it belongs to this cluster (O), names a role (OU) and has not expired. Its node must not be removed from
 /// the cluster, and its client must not be revoked. While a client receives a stream, this is checked again for each message. A manager
 /// that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
 /// Thread-safe.
 /// </remarks>
-public sealed class AuthorizationInterceptor(AuthorizationOptions options) : Interceptor
+internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
 {
-    private readonly CallerAuthorizer _authorizer = new(options);
-
     /// <inheritdoc/>
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
@@ -55,7 +52,7 @@ public sealed class AuthorizationInterceptor(AuthorizationOptions options) : Int
 
     private CallerIdentity Authorize(ServerCallContext context)
     {
-        CallerIdentity caller = _authorizer.AuthorizeCall(options.Peer(context), context.Method, context.RequestHeaders);
+        CallerIdentity caller = authorizer.AuthorizeCall(getPeer(context), context.Method, context.RequestHeaders);
         context.SetCaller(caller);
         return caller;
     }
@@ -68,7 +65,33 @@ public sealed class AuthorizationInterceptor(AuthorizationOptions options) : Int
             return responses;
         }
 
-        PeerIdentity peer = options.Peer(context);
-        return new CheckedStreamWriter<T>(responses, () => _authorizer.CheckOpenCall(caller, peer));
+        PeerIdentity peer = getPeer(context);
+        return new CheckedStreamWriter<T>(responses, () => authorizer.CheckOpenCall(caller, peer));
+    }
+}
+
+/// <summary>
+/// Runs a check before each message of a response stream. If the check throws, the message is not sent and the call ends.
+/// </summary>
+/// <param name="inner">The response stream.</param>
+/// <param name="check">The check.</param>
+internal sealed class CheckedStreamWriter<T>(IServerStreamWriter<T> inner, Action check) : IServerStreamWriter<T>
+{
+    public WriteOptions? WriteOptions
+    {
+        get => inner.WriteOptions;
+        set => inner.WriteOptions = value;
+    }
+
+    public Task WriteAsync(T message)
+    {
+        check();
+        return inner.WriteAsync(message);
+    }
+
+    public Task WriteAsync(T message, CancellationToken cancellationToken)
+    {
+        check();
+        return inner.WriteAsync(message, cancellationToken);
     }
 }

@@ -7,14 +7,13 @@ using Swarm.Security;
 namespace Swarm.Rpc;
 
 /// <summary>Identifies callers and decides which methods they may call. Thread-safe.</summary>
-/// <param name="options">The options for these checks.</param>
-internal sealed class CallerAuthorizer(AuthorizationOptions options)
+internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
 {
     private const string Revoked =
         "this client was revoked. Request a new client file from an administrator of the cluster";
 
     /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
-    public CallerRole GetRole(PeerIdentity peer) => Identify(peer, options.Credentials.Current, out _).Role;
+    public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
 
     /// <summary>
     /// Checks whether the peer of a connection may call a method. This needs only the path of the request, so a server can reject the call
@@ -25,8 +24,8 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
     {
         // A manager can forward the call of another node. AuthorizeCall then checks the original caller. For an unknown method, gRPC
         // responds with Unimplemented. Newer nodes use this to find out what a manager supports.
-        AllowedCallers allowed = options.Roles(method);
-        CallerIdentity caller = Identify(ForMethod(peer, allowed), options.Credentials.Current, out string problem);
+        AllowedCallers allowed = rules.Roles(method);
+        CallerIdentity caller = Identify(ForMethod(peer, allowed), credentials.Current, out string problem);
         role = caller.Role;
         try
         {
@@ -45,7 +44,7 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
     /// <exception cref="RpcException">PermissionDenied: the caller may not call the method.</exception>
     public CallerIdentity AuthorizeCall(PeerIdentity peer, string method, Metadata headers)
     {
-        NodeCredentials? own = options.Credentials.Current;
+        NodeCredentials? own = credentials.Current;
         if (peer.IsLocal)
         {
             // File permissions protect the socket, so a process that can open it has the identity of this node.
@@ -59,7 +58,7 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
             };
         }
 
-        AllowedCallers allowed = options.Roles(method);
+        AllowedCallers allowed = rules.Roles(method);
         CallerIdentity caller = Identify(ForMethod(peer, allowed), own, out string problem);
         if (caller.Role == CallerRole.Manager && GetExpiry(peer).Length == 0
             && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin))
@@ -87,7 +86,7 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
     public void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
     {
         bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker;
-        CallerRole role = isWorker ? options.WorkerClientRole() : client.Role;
+        CallerRole role = isWorker ? rules.WorkerClientRole() : client.Role;
         string problem = GetBlock(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
         if (problem.Length == 0)
         {
@@ -111,12 +110,12 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
 
     private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
 
-    private string GetBlock(string id, CallerRole role) => !options.IsBlacklisted(id) ? ""
+    private string GetBlock(string id, CallerRole role) => !rules.IsBlacklisted(id) ? ""
         : role.IsClient() ? Revoked
         : $"node {id} was removed from the cluster";
 
     private string GetExpiry(PeerIdentity peer) =>
-        peer.NotAfter < options.Time.GetUtcNow() ? $"the caller's certificate expired at {peer.NotAfter:u}" : "";
+        peer.NotAfter < time.GetUtcNow() ? $"the caller's certificate expired at {peer.NotAfter:u}" : "";
 
     // A node that was off until its certificate expired can renew it. These methods are also open to callers without a certificate. All
     // other methods reject an expired certificate.
@@ -144,7 +143,7 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
     private CallerRole GetEffectiveRole(CallerRole role, AllowedCallers allowed) =>
         role == CallerRole.Worker && !IsAllowed(role, allowed)
             && allowed.HasFlag(AllowedCallers.Client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)
-            && options.WorkerClientRole() is not CallerRole.None and var client
+            && rules.WorkerClientRole() is not CallerRole.None and var client
             ? client
             : role;
 
@@ -181,4 +180,31 @@ internal sealed class CallerAuthorizer(AuthorizationOptions options)
             + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
         _ => $"a {role.ToString().ToLowerInvariant()}",
     };
+}
+
+/// <summary>Converts the roles of callers from and to the organizational units of certificates.</summary>
+internal static class CallerRoles
+{
+    /// <summary>Gets the role of an organizational unit. None if it names no role.</summary>
+    public static CallerRole Parse(string organizationalUnit) => organizationalUnit switch
+    {
+        SwarmRoleNames.Manager => CallerRole.Manager,
+        SwarmRoleNames.Worker => CallerRole.Worker,
+        SwarmRoleNames.Client => CallerRole.Client,
+        SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
+        _ => CallerRole.None,
+    };
+
+    /// <summary>Gets the organizational unit of a role. Empty for None.</summary>
+    public static string ToOrganizationalUnit(this CallerRole role) => role switch
+    {
+        CallerRole.Manager => SwarmRoleNames.Manager,
+        CallerRole.Worker => SwarmRoleNames.Worker,
+        CallerRole.Client => SwarmRoleNames.Client,
+        CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
+        _ => "",
+    };
+
+    /// <summary>Gets whether the caller is a client, and not a node.</summary>
+    public static bool IsClient(this CallerRole role) => role is CallerRole.Client or CallerRole.ReadOnlyClient;
 }

@@ -6,7 +6,7 @@ namespace Swarm.Rpc;
 
 /// <summary>
 /// The identity of the original caller of a forwarded call. A manager that forwards a call to the leader sends it as metadata, with the
-/// names that SwarmKit uses. <see cref="AuthorizationInterceptor"/> accepts this metadata only from managers of the same cluster.
+/// names that SwarmKit uses. A server accepts this metadata only from managers of the same cluster.
 /// </summary>
 /// <param name="Subject">The subject of the original caller's certificate. Null if that caller has no certificate.</param>
 /// <param name="RemoteAddress">The address of the original caller.</param>

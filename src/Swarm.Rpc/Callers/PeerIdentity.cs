@@ -13,7 +13,7 @@ namespace Swarm.Rpc;
 /// <param name="NotAfter">The expiry time of that certificate.</param>
 /// <param name="RemoteAddress">IP:PORT or a host name. Empty if it is unknown.</param>
 /// <param name="IsLocal">True if the connection came over the control socket or from this process.</param>
-public sealed record PeerIdentity(CertificateSubject? Subject, DateTimeOffset NotAfter, string RemoteAddress, bool IsLocal = false)
+internal sealed record PeerIdentity(CertificateSubject? Subject, DateTimeOffset NotAfter, string RemoteAddress, bool IsLocal = false)
 {
     /// <summary>
     /// Gets the digest of the certificate, from <see cref="PemCertificates.GetDigest"/>. Empty for a peer without a certificate.

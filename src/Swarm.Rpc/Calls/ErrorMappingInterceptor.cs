@@ -12,7 +12,7 @@ namespace Swarm.Rpc;
 /// logged, but not sent to the caller.
 /// </summary>
 /// <param name="logger">Receives the details of unexpected exceptions.</param>
-public sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
+internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 

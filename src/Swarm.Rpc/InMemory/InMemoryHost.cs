@@ -45,15 +45,8 @@ public sealed class InMemoryHost : IRpcTransport
         options ??= new InMemoryListenOptions();
         var listener = new Listener(_network, new Side(Name, mailbox), Listener.KeyOf(address, options.IsLocal ? Name : null),
             credentials, options);
-        var authorization = new AuthorizationInterceptor(new AuthorizationOptions
-        {
-            Credentials = credentials,
-            Peer = static context => ((ServerContext)context).PeerIdentity,
-            Roles = options.Roles,
-            IsBlacklisted = options.IsBlacklisted,
-            WorkerClientRole = options.WorkerClientRole,
-            Time = mailbox.Time,
-        });
+        var authorization = new AuthorizationInterceptor(
+            new CallerAuthorizer(options, credentials, mailbox.Time), static context => ((ServerContext)context).PeerIdentity);
         var errors = new ErrorMappingInterceptor(_network.Logger);
         foreach (ServerServiceDefinition service in services)
         {
