@@ -65,16 +65,8 @@ public sealed class JoinFile : IJoinTokenProvider, IJoinTokenPublisher, IManager
                     + "Or, for a new cluster, delete the file and all state directories.");
             }
 
-            // Do not write to an existing file, because other users could have permission to read it.
-            string aside = FullPath + ".new";
-            File.Delete(aside);
-            using (FileStream file = Open(aside, FileMode.CreateNew))
-            {
-                file.Write(Encoding.ASCII.GetBytes(Format(token, managers)));
-                file.Flush(flushToDisk: true);
-            }
-
-            File.Move(aside, FullPath, overwrite: true);
+            SafeFile.WriteNew(FullPath, Encoding.ASCII.GetBytes(Format(token, managers)));
+            File.Move(FullPath + SafeFile.NewSuffix, FullPath, overwrite: true);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -96,24 +88,13 @@ public sealed class JoinFile : IJoinTokenProvider, IJoinTokenPublisher, IManager
         {
             try
             {
-                return Open(FullPath + ".lock", FileMode.OpenOrCreate);
+                return SafeFile.OpenLocked(FullPath + ".lock", FileMode.OpenOrCreate);
             }
             catch (IOException) when (attempt < MaxLockAttempts)
             {
                 await Task.Delay(LockRetryDelay, cancellationToken);
             }
         }
-    }
-
-    private static FileStream Open(string path, FileMode mode)
-    {
-        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.None };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return new FileStream(path, options);
     }
 
     private (JoinToken? Token, IReadOnlyList<string> Managers) Read()

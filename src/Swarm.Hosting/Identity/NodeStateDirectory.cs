@@ -227,23 +227,11 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
         }
     }
 
-    // The errors for a file that another process has locked: EWOULDBLOCK of flock(2) on Linux and on macOS, ERROR_SHARING_VIOLATION on
-    // Windows.
-    private static bool IsLockedByOther(IOException e) => e.HResult is 11 or 35 or unchecked((int)0x80070020);
-
     private static FileStream Lock(string path)
     {
-        string file = System.IO.Path.Combine(path, LockName);
         try
         {
-            var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None };
-            if (!OperatingSystem.IsWindows())
-            {
-                // A user who can open the file could lock it and prevent the start of the node.
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
-            return new FileStream(file, options);
+            return SafeFile.OpenLocked(System.IO.Path.Combine(path, LockName), FileMode.OpenOrCreate);
         }
         catch (UnauthorizedAccessException e)
         {
@@ -251,7 +239,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
                 $"this user cannot write to the state directory {path}. "
                     + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.", e);
         }
-        catch (IOException e) when (!IsLockedByOther(e))
+        catch (IOException e) when (!SafeFile.IsLockedByOther(e))
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition, $"cannot use the state directory {path}: {e.Message.TrimEnd('.')}", e);

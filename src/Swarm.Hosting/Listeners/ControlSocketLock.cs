@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Sockets;
 using Swarm.Core;
+using Swarm.Security;
 using Swarm.Unix;
 
 namespace Swarm.Rpc.Server;
@@ -17,9 +18,6 @@ internal sealed class ControlSocketLock : IDisposable
 {
     private const string Suffix = ".lock";
 
-    // The errors for a file that another process has locked: EWOULDBLOCK of flock(2) on Linux and on macOS, ERROR_SHARING_VIOLATION on
-    // Windows.
-    private static readonly int[] LockedErrors = [11, 35, unchecked((int)0x80070020)];
     private readonly FileStream _lock;
 
     private ControlSocketLock(FileStream held) => _lock = held;
@@ -79,12 +77,6 @@ internal sealed class ControlSocketLock : IDisposable
     private static ControlSocketLock Lock(string path, string setting)
     {
         string name = Path.GetFullPath(path + Suffix);
-        var options = new FileStreamOptions { Mode = FileMode.OpenOrCreate, Access = FileAccess.ReadWrite, Share = FileShare.None };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
         while (true)
         {
             if (FileStatus.Get(name).Kind is not (FileKind.None or FileKind.Regular))
@@ -95,9 +87,9 @@ internal sealed class ControlSocketLock : IDisposable
             FileStream file;
             try
             {
-                file = new FileStream(name, options);
+                file = SafeFile.OpenLocked(name, FileMode.OpenOrCreate);
             }
-            catch (IOException e) when (LockedErrors.Contains(e.HResult))
+            catch (IOException e) when (SafeFile.IsLockedByOther(e))
             {
                 throw Rejected(path, $"is in use: another manager is starting with it. Stop that manager or set another {setting}.", e);
             }

@@ -85,7 +85,7 @@ internal sealed class TlsMaterial
         }
 
         IReadOnlyList<X509Certificate2> sent = chain is null ? [] : [.. chain.ChainPolicy.ExtraStore];
-        return CertificatePathValidator.Validate(leaf, sent, roots, purpose, now).Problem;
+        return CertificatePathValidator.FindProblem(leaf, sent, roots, purpose, now);
     }
 
     private static X509Certificate2 ReloadAsPkcs12(X509Certificate2 certificate)

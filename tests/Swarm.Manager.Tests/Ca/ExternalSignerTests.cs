@@ -82,8 +82,8 @@ public sealed class ExternalSignerTests
         var authority = new Authority((address, request) =>
         {
             (string node, NodeRole role, string organization) = issued(address);
-            return _issuer.Issue(
-                _root, new NodeCertificateTemplate(request.RequestPem, node, role, organization, Now, Now.AddDays(1)));
+            var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), node);
+            return _issuer.Issue(_root, request.RequestPem, subject, Now, Now.AddDays(1));
         });
         return new ExternalSigner(authority, _issuer).SignAsync(
             cluster,

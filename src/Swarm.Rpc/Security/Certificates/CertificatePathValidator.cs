@@ -13,7 +13,7 @@ namespace Swarm.Security;
 /// the old root signs a certificate for the new root with the same name. The chain builder treats each certificate whose subject equals its
 /// issuer as a root, so it would stop there.
 /// </remarks>
-public static class CertificatePathValidator
+internal static class CertificatePathValidator
 {
     private const int MaxDepth = 8;
     private const int MaxSignatureChecks = 64;
@@ -29,8 +29,8 @@ public static class CertificatePathValidator
     /// <param name="roots">The trusted roots.</param>
     /// <param name="purpose">Whether the peer is the server or the client.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>The result. If the certificate is not valid, it contains the reason.</returns>
-    public static CertificatePathResult Validate(
+    /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
+    public static string? FindProblem(
         X509Certificate2 leaf,
         IReadOnlyList<X509Certificate2> intermediates,
         IReadOnlyList<X509Certificate2> roots,
@@ -39,18 +39,13 @@ public static class CertificatePathValidator
     {
         try
         {
-            string? problem = CheckLeaf(leaf, purpose, now);
-            if (problem is not null)
-            {
-                return new(problem);
-            }
-
             var search = new Search(intermediates, roots, now);
-            return new(search.FindPath(leaf, []) ? null : search.Problem ?? "the certificate is not signed by a trusted root");
+            return CheckLeaf(leaf, purpose, now)
+                ?? (search.FindPath(leaf, []) ? null : search.Problem ?? "the certificate is not signed by a trusted root");
         }
         catch (CryptographicException e)
         {
-            return new($"the certificate is damaged: {e.Message}");
+            return $"the certificate is damaged: {e.Message}";
         }
     }
 
@@ -181,4 +176,14 @@ public static class CertificatePathValidator
                 : null;
         }
     }
+}
+
+/// <summary>Specifies which side of a connection uses a certificate.</summary>
+internal enum CertificatePurpose
+{
+    /// <summary>The server.</summary>
+    Server,
+
+    /// <summary>The client.</summary>
+    Client,
 }

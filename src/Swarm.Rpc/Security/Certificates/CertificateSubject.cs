@@ -14,6 +14,14 @@ public sealed record CertificateSubject(string Organization, string Organization
     private const string OrganizationType = "2.5.4.10";
     private const string OrganizationalUnitType = "2.5.4.11";
 
+    /// <summary>Gets the names under which the owner of the certificate can be a server. A client has none.</summary>
+    internal string[] ServerNames => OrganizationalUnit switch
+    {
+        SwarmRoleNames.Manager => [OrganizationalUnit, CommonName, SwarmRoleNames.CertificateAuthority],
+        SwarmRoleNames.Worker => [OrganizationalUnit, CommonName],
+        _ => [],
+    };
+
     /// <summary>Reads the subject of a certificate. A part that occurs twice is ignored, because its value is ambiguous.</summary>
     /// <param name="certificate">The certificate.</param>
     /// <returns>The subject.</returns>

@@ -15,16 +15,28 @@ internal static class SafeFile
     {
         string newPath = path + NewSuffix;
         File.Delete(newPath);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, Share = FileShare.None };
+        using FileStream stream = OpenLocked(newPath, FileMode.CreateNew);
+        stream.Write(content);
+        stream.Flush(flushToDisk: true);
+    }
+
+    /// <summary>Opens and locks a file. Only its owner can open a new file, so no other user can read or lock it.</summary>
+    public static FileStream OpenLocked(string path, FileMode mode)
+    {
+        var options = new FileStreamOptions { Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.None };
         if (!OperatingSystem.IsWindows())
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }
 
-        using var stream = new FileStream(newPath, options);
-        stream.Write(content);
-        stream.Flush(flushToDisk: true);
+        return new FileStream(path, options);
     }
+
+    /// <summary>
+    /// Checks whether <see cref="OpenLocked"/> failed because another process has the lock: EWOULDBLOCK of flock(2) on Linux and on macOS,
+    /// ERROR_SHARING_VIOLATION on Windows.
+    /// </summary>
+    public static bool IsLockedByOther(IOException error) => error.HResult is 11 or 35 or unchecked((int)0x80070020);
 
     /// <summary>Replaces the file with its new content. Does nothing if there is no new content.</summary>
     public static void ReplaceWithNew(string path)

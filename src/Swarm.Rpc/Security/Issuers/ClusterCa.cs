@@ -99,8 +99,7 @@ public sealed class ClusterCa
         ArgumentException.ThrowIfNullOrEmpty(nodeId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
         TimeSpan life = validity < SwarmDefaults.MinNodeCertificateExpiry ? SwarmDefaults.MinNodeCertificateExpiry : validity;
-        return AddCrossCertificates(
-            _issuer.Issue(_root, new NodeCertificateTemplate(requestPem, nodeId, role, organization, now - Backdate, now + life)));
+        return Issue(requestPem, new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId), life, now);
     }
 
     /// <summary>Issues a client certificate. A client is a program that may call the control API but is not a node.</summary>
@@ -117,8 +116,8 @@ public sealed class ClusterCa
     {
         ArgumentException.ThrowIfNullOrEmpty(clientId);
         ArgumentException.ThrowIfNullOrEmpty(organization);
-        return AddCrossCertificates(_issuer.Issue(
-            _root, new ClientCertificateTemplate(requestPem, clientId, isReadOnly, organization, now - Backdate, now + validity)));
+        string unit = isReadOnly ? SwarmRoleNames.ReadOnlyClient : SwarmRoleNames.Client;
+        return Issue(requestPem, new CertificateSubject(organization, unit, clientId), validity, now);
     }
 
     /// <summary>
@@ -152,7 +151,9 @@ public sealed class ClusterCa
         return ClientCredentials.Create(_issuer, new CertificateKeyPair(certificate, request.KeyPem), CertificatePem);
     }
 
-    private ByteString AddCrossCertificates(ByteString certificatePem) => _crossCertificatesPem.IsEmpty
-        ? certificatePem
-        : ByteString.CopyFrom([.. certificatePem.Span, .. _crossCertificatesPem.Span]);
+    private ByteString Issue(ByteString requestPem, CertificateSubject subject, TimeSpan validity, DateTimeOffset now)
+    {
+        ByteString certificate = _issuer.Issue(_root, requestPem, subject, now - Backdate, now + validity);
+        return _crossCertificatesPem.IsEmpty ? certificate : ByteString.CopyFrom([.. certificate.Span, .. _crossCertificatesPem.Span]);
+    }
 }

@@ -20,8 +20,7 @@ public sealed record ExternalCertificateRequest(
     /// <returns>The request.</returns>
     public static ExternalCertificateRequest ForNode(ByteString requestPem, string nodeId, NodeRole role, string organization)
     {
-        string unit = SwarmRoleNames.OrganizationalUnit(role);
-        string[] names = role == NodeRole.Manager ? [unit, nodeId, SwarmRoleNames.CertificateAuthority] : [unit, nodeId];
-        return new ExternalCertificateRequest(requestPem, new CertificateSubject(organization, unit, nodeId), names);
+        var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId);
+        return new ExternalCertificateRequest(requestPem, subject, subject.ServerNames);
     }
 }

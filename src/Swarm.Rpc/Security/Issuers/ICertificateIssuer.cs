@@ -29,26 +29,18 @@ public interface ICertificateIssuer
     /// </exception>
     void CheckRequest(ByteString requestPem);
 
-    /// <summary>Issues a node certificate. Only the public key is taken from the certificate request.</summary>
+    /// <summary>Issues the certificate of a node or a client. The certificate of a client cannot be used as a server certificate.</summary>
     /// <param name="root">The root certificate and its key.</param>
-    /// <param name="request">The content of the certificate.</param>
+    /// <param name="requestPem">The certificate request. Only its public key is used.</param>
+    /// <param name="subject">The cluster, the role (<see cref="SwarmRoleNames"/>) and the id of the owner.</param>
+    /// <param name="notBefore">The start of the validity.</param>
+    /// <param name="notAfter">The end of the validity.</param>
     /// <returns>The certificate in PEM.</returns>
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: the certificate request is not valid. FailedPrecondition: the root key does not belong to the root certificate.
     /// </exception>
-    ByteString Issue(CertificateKeyPair root, NodeCertificateTemplate request);
-
-    /// <summary>
-    /// Issues a client certificate. Only the public key is taken from the certificate request. The certificate cannot be used as a server
-    /// certificate.
-    /// </summary>
-    /// <param name="root">The root certificate and its key.</param>
-    /// <param name="request">The content of the certificate.</param>
-    /// <returns>The certificate in PEM.</returns>
-    /// <exception cref="Core.SwarmException">
-    /// InvalidArgument: the certificate request is not valid. FailedPrecondition: the root key does not belong to the root certificate.
-    /// </exception>
-    ByteString Issue(CertificateKeyPair root, ClientCertificateTemplate request);
+    ByteString Issue(
+        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter);
 
     /// <summary>Reads a node certificate. Does not check whether it is trusted.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>

@@ -12,8 +12,9 @@ namespace Swarm.Security;
 /// Creates real keys and certificates: ECDSA with P-256 and SHA-256. The random numbers come from the operating system. The certificates
 /// have the same form as in SwarmKit, so nodes of both kinds trust each other. Thread-safe.
 /// </summary>
-public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssuer
+public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
 {
+    private const string AuthorityKeyIdentifier = "2.5.29.35";
     private const int RootYears = 20;
     private const int SerialBytes = 16;
     private const int MaxRequestSize = 16 * 1024;
@@ -50,19 +51,24 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
     public void CheckRequest(ByteString requestPem) => _ = OpenRequest(requestPem);
 
     /// <inheritdoc/>
-    public ByteString Issue(CertificateKeyPair root, NodeCertificateTemplate request)
+    public ByteString Issue(
+        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
     {
-        string unit = SwarmRoleNames.OrganizationalUnit(request.Role);
-        var subject = new CertificateSubject(request.Organization, unit, request.NodeId);
-        string[] serverNames = request.Role == NodeRole.Manager
-            ? [unit, request.NodeId, SwarmRoleNames.CertificateAuthority]
-            : [unit, request.NodeId];
-        return Sign(root, request.RequestPem, subject, serverNames, request.NotBefore, request.NotAfter);
-    }
+        PublicKey key = OpenRequest(requestPem).PublicKey;
+        using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
+        var certificate = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
+        AddExtensions(certificate, issuer, subject.ServerNames);
 
-    /// <inheritdoc/>
-    public ByteString Issue(CertificateKeyPair root, ClientCertificateTemplate request) =>
-        Sign(root, request.RequestPem, request.Subject, [], request.NotBefore, request.NotAfter);
+        // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the root
+        // has expired.
+        DateTimeOffset rootEnd = issuer.NotAfter.ToUniversalTime();
+        using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
+        using X509Certificate2 signed = certificate.Create(
+            issuer.SubjectName, Generator(signer), WholeSeconds(notBefore), WholeSeconds(notAfter < rootEnd ? notAfter : rootEnd), NewSerial());
+        return CertificateSignature.Verify(signed, issuer)
+            ? ToPem(signed.ExportCertificatePem())
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+    }
 
     /// <inheritdoc/>
     public NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
@@ -76,10 +82,7 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
         }
         finally
         {
-            foreach (X509Certificate2 certificate in chain.Concat(roots))
-            {
-                certificate.Dispose();
-            }
+            DisposeAll(chain.Concat(roots));
         }
     }
 
@@ -94,10 +97,7 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
         }
         finally
         {
-            foreach (X509Certificate2 certificate in chain)
-            {
-                certificate.Dispose();
-            }
+            DisposeAll(chain);
         }
     }
 
@@ -106,16 +106,12 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
         IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(rootPem, "root certificate");
-        CertificatePathResult result = CertificatePathValidator.Validate(
-            chain[0], [.. chain.Skip(1)], roots, CertificatePurpose.Client, now);
-        foreach (X509Certificate2 certificate in chain.Concat(roots))
-        {
-            certificate.Dispose();
-        }
+        string? problem = CertificatePathValidator.FindProblem(chain[0], [.. chain.Skip(1)], roots, CertificatePurpose.Client, now);
+        DisposeAll(chain.Concat(roots));
 
-        if (!result.IsValid)
+        if (problem is not null)
         {
-            throw new SwarmException(SwarmErrorCode.Unauthenticated, $"the certificate is not trusted: {result.Problem}");
+            throw new SwarmException(SwarmErrorCode.Unauthenticated, $"the certificate is not trusted: {problem}");
         }
     }
 
@@ -137,6 +133,53 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
     /// <inheritdoc/>
     public byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
 
+    /// <inheritdoc/>
+    public CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    {
+        using X509Certificate2 authority = OpenAuthority(authorityPem);
+        return new CertificateAuthorityInfo(
+            ByteString.CopyFrom(authority.SubjectName.RawData),
+            ByteString.CopyFrom(authority.PublicKey.ExportSubjectPublicKeyInfo()),
+            authority.NotAfter.ToUniversalTime());
+    }
+
+    /// <inheritdoc/>
+    public ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    {
+        ArgumentNullException.ThrowIfNull(root);
+        using X509Certificate2 authority = OpenAuthority(authorityPem);
+        using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
+        using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
+        var request = new CertificateRequest(authority.SubjectName, authority.PublicKey, HashAlgorithmName.SHA256);
+        foreach (X509Extension extension in authority.Extensions.Where(static e => e.Oid?.Value != AuthorityKeyIdentifier))
+        {
+            request.CertificateExtensions.Add(extension);
+        }
+
+        using X509Certificate2 cross = request.Create(
+            issuer.SubjectName,
+            Generator(signer),
+            authority.NotBefore.ToUniversalTime(),
+            authority.NotAfter.ToUniversalTime(),
+            NewSerial());
+        return CertificateSignature.Verify(cross, issuer)
+            ? ToPem(cross.ExportCertificatePem())
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+    }
+
+    /// <inheritdoc/>
+    public ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    {
+        ArgumentNullException.ThrowIfNull(authority);
+        using X509Certificate2 certificate = OpenAuthority(authority.CertificatePem);
+        using AsymmetricAlgorithm key = OpenKey(authority.KeyPem);
+        CertificateRequest request = key is RSA rsa
+            ? new CertificateRequest(certificate.SubjectName, rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            : new CertificateRequest(certificate.SubjectName, (ECDsa)key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
+        return ToPem(request.CreateSigningRequestPem());
+    }
+
     private static NodeCertificateInfo Read(X509Certificate2 certificate, IReadOnlyList<X509Certificate2> authorities)
     {
         CertificateSubject subject = CertificateSubject.Read(certificate);
@@ -153,30 +196,6 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
         return new NodeCertificateInfo(subject.CommonName, role, subject.Organization, certificate.NotBefore.ToUniversalTime(),
             certificate.NotAfter.ToUniversalTime(), ByteString.CopyFrom(certificate.IssuerName.RawData),
             issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo()));
-    }
-
-    private static ByteString Sign(
-        CertificateKeyPair root,
-        ByteString requestPem,
-        CertificateSubject subject,
-        string[] serverNames,
-        DateTimeOffset from,
-        DateTimeOffset to)
-    {
-        PublicKey key = OpenRequest(requestPem).PublicKey;
-        using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
-        var certificate = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
-        AddExtensions(certificate, issuer, serverNames);
-
-        // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the root
-        // has expired.
-        DateTimeOffset rootEnd = issuer.NotAfter.ToUniversalTime();
-        using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
-        using X509Certificate2 signed = certificate.Create(
-            issuer.SubjectName, Generator(signer), WholeSeconds(from), WholeSeconds(to < rootEnd ? to : rootEnd), NewSerial());
-        return CertificateSignature.Verify(signed, issuer)
-            ? ToPem(signed.ExportCertificatePem())
-            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
     }
 
     // A certificate without server names can be used only as a client certificate.
@@ -281,4 +300,27 @@ public sealed partial class OperatingSystemCertificateIssuer : ICertificateIssue
     private static DateTimeOffset WholeSeconds(DateTimeOffset time) => DateTimeOffset.FromUnixTimeSeconds(time.ToUnixTimeSeconds());
 
     private static ByteString ToPem(string pem) => ByteString.CopyFromUtf8(pem.EndsWith('\n') ? pem : pem + "\n");
+
+    private static void DisposeAll(IEnumerable<X509Certificate2> certificates)
+    {
+        foreach (X509Certificate2 certificate in certificates)
+        {
+            certificate.Dispose();
+        }
+    }
+
+    private static X509Certificate2 OpenAuthority(ByteString pem)
+    {
+        IReadOnlyList<X509Certificate2> certificates = PemCertificates.Read(pem, "certificate of the authority");
+        if (certificates.Count == 1
+            && certificates[0].Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is { CertificateAuthority: true })
+        {
+            return certificates[0];
+        }
+
+        DisposeAll(certificates);
+
+        throw new SwarmException(
+            SwarmErrorCode.InvalidArgument, "this must be exactly one certificate, and it must be allowed to sign other certificates");
+    }
 }

@@ -41,16 +41,19 @@ public sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifica
     public void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
 
     /// <inheritdoc/>
-    public ByteString Issue(CertificateKeyPair root, NodeCertificateTemplate request) => Sign(
-        root,
-        request.RequestPem,
-        new CertificateSubject(request.Organization, SwarmRoleNames.OrganizationalUnit(request.Role), request.NodeId),
-        request.NotBefore,
-        request.NotAfter);
+    public ByteString Issue(
+        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+    {
+        if (!IsKeyOf(root.CertificatePem, root.KeyPem))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+        }
 
-    /// <inheritdoc/>
-    public ByteString Issue(CertificateKeyPair root, ClientCertificateTemplate request) =>
-        Sign(root, request.RequestPem, request.Subject, request.NotBefore, request.NotAfter);
+        string key = Fields(requestPem, "REQUEST", 1, "certificate request")[0];
+        string issuer = Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0];
+        return Write(
+            "CERTIFICATE", key, issuer, subject.Organization, subject.OrganizationalUnit, subject.CommonName, Seconds(notBefore), Seconds(notAfter));
+    }
 
     /// <inheritdoc/>
     public NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
@@ -134,20 +137,6 @@ public sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifica
         byte[] secret = new byte[JoinToken.SecretBytes];
         random.NextBytes(secret);
         return secret;
-    }
-
-    private ByteString Sign(
-        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset from, DateTimeOffset to)
-    {
-        if (!IsKeyOf(root.CertificatePem, root.KeyPem))
-        {
-            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
-        }
-
-        string key = Fields(requestPem, "REQUEST", 1, "certificate request")[0];
-        string issuer = Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0];
-        return Write(
-            "CERTIFICATE", key, issuer, subject.Organization, subject.OrganizationalUnit, subject.CommonName, Seconds(from), Seconds(to));
     }
 
     private string NewKey() => random.NextUInt64().ToString("x16", CultureInfo.InvariantCulture);

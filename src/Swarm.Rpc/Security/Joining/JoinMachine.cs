@@ -14,8 +14,10 @@ namespace Swarm.Security;
 /// sends a certificate request. Then it asks for the status until the certificate for this request is issued. A renewal does not need the
 /// first step. Each step is tried <see cref="JoinOptions.MaxTries"/> times.
 /// </remarks>
-public sealed class JoinMachine
+internal sealed class JoinMachine
 {
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
+
     private readonly ICertificateIssuer _issuer;
     private readonly JoinOptions _options;
     private readonly NodeCredentials? _current;
@@ -81,7 +83,7 @@ public sealed class JoinMachine
         if (_options.Token is not null && !_options.Token.Matches(root))
         {
             // Do not retry. The same address would send the same root certificate again.
-            return Fail(() => _options.Token.CheckRoot(root));
+            return new JoinStep.Failed(JoinToken.CreateWrongRootError());
         }
 
         _root = root;
@@ -135,7 +137,7 @@ public sealed class JoinMachine
         return ++_polls >= _options.MaxPolls
             ? new JoinStep.Failed(new SwarmException(SwarmErrorCode.DeadlineExceeded,
                 "the manager did not issue a certificate in time. Check its log, and check that the cluster has a leader."))
-            : new JoinStep.Pause(_options.PollInterval, Poll());
+            : new JoinStep.Pause(PollInterval, Poll());
     }
 
     private JoinStep Finish(ByteString certificate, DateTimeOffset now)
@@ -185,18 +187,74 @@ public sealed class JoinMachine
         ? new SwarmException(SwarmErrorCode.PermissionDenied,
             $"the manager rejected the join token: {error.Message.TrimEnd('.')}", error)
         : error;
+}
 
-    private static JoinStep.Failed Fail(Action check)
+/// <summary>The next step that the caller of a <see cref="JoinMachine"/> must execute.</summary>
+internal abstract record JoinStep
+{
+    /// <summary>
+    /// Call CA.GetRootCACertificate without verification of the server. Then report <see cref="JoinOutcome.RootReceived"/> or
+    /// <see cref="JoinOutcome.CallFailed"/>.
+    /// </summary>
+    /// <param name="Timeout">The time limit.</param>
+    public sealed record FetchRoot(TimeSpan Timeout) : JoinStep;
+
+    /// <summary>
+    /// Call NodeCA.IssueNodeCertificate and trust the root certificate. The server name is
+    /// <see cref="SwarmRoleNames.CertificateAuthority"/>. For a join, use no client certificate. For a renewal, use the current one. Then
+    /// report <see cref="JoinOutcome.Requested"/> or <see cref="JoinOutcome.CallFailed"/>.
+    /// </summary>
+    /// <param name="RootPem">The root certificate to trust.</param>
+    /// <param name="Request">The request to send. It contains the join token, so do not log it.</param>
+    /// <param name="Timeout">The time limit.</param>
+    public sealed record RequestCertificate(ByteString RootPem, IssueNodeCertificateRequest Request, TimeSpan Timeout) : JoinStep
     {
-        try
-        {
-            check();
-        }
-        catch (SwarmException e)
-        {
-            return new JoinStep.Failed(e);
-        }
-
-        throw new InvalidOperationException("a check was expected to fail");
+        /// <inheritdoc/>
+        public override string ToString() => nameof(RequestCertificate);
     }
+
+    /// <summary>
+    /// Call NodeCA.NodeCertificateStatus on the same kind of connection as for <see cref="RequestCertificate"/>. Then report
+    /// <see cref="JoinOutcome.StatusReceived"/> or <see cref="JoinOutcome.CallFailed"/>.
+    /// </summary>
+    /// <param name="RootPem">The root certificate to trust.</param>
+    /// <param name="Request">The request to send.</param>
+    /// <param name="Timeout">The time limit. The manager responds only when the status has changed.</param>
+    public sealed record PollStatus(ByteString RootPem, NodeCertificateStatusRequest Request, TimeSpan Timeout) : JoinStep;
+
+    /// <summary>Wait, then report <see cref="JoinOutcome.PauseOver"/>.</summary>
+    /// <param name="Time">How long to wait.</param>
+    /// <param name="Then">The step after the delay, for information only.</param>
+    public sealed record Pause(TimeSpan Time, JoinStep Then) : JoinStep;
+
+    /// <summary>The last step: the node has its certificate.</summary>
+    /// <param name="Credentials">The certificate, its key and the root certificate.</param>
+    public sealed record Done(NodeCredentials Credentials) : JoinStep;
+
+    /// <summary>The last step: the operation failed.</summary>
+    /// <param name="Error">The error. Its message has one line.</param>
+    public sealed record Failed(SwarmException Error) : JoinStep;
+}
+
+/// <summary>The outcome of a step of a <see cref="JoinMachine"/>.</summary>
+internal abstract record JoinOutcome
+{
+    /// <summary>The manager sent its root certificate.</summary>
+    /// <param name="RootPem">The exact bytes of the root certificate.</param>
+    public sealed record RootReceived(ByteString RootPem) : JoinOutcome;
+
+    /// <summary>The manager accepted the certificate request.</summary>
+    /// <param name="NodeId">The id that the manager assigned to the node.</param>
+    public sealed record Requested(string NodeId) : JoinOutcome;
+
+    /// <summary>The manager responded to the status call.</summary>
+    /// <param name="Response">The response.</param>
+    public sealed record StatusReceived(NodeCertificateStatusResponse Response) : JoinOutcome;
+
+    /// <summary>The call failed.</summary>
+    /// <param name="Error">The error.</param>
+    public sealed record CallFailed(SwarmException Error) : JoinOutcome;
+
+    /// <summary>The delay has passed.</summary>
+    public sealed record PauseOver : JoinOutcome;
 }

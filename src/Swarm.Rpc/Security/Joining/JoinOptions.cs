@@ -24,9 +24,6 @@ public sealed class JoinOptions
     /// <summary>Gets or sets the time limit for one call. Default: 5 s. Must be greater than 0.</summary>
     public TimeSpan CallTimeout { get; set; } = TimeSpan.FromSeconds(5);
 
-    /// <summary>Gets or sets the delay between two status calls if the certificate was not issued yet. Default: 500 ms.</summary>
-    public TimeSpan PollInterval { get; set; } = TimeSpan.FromMilliseconds(500);
-
     /// <summary>
     /// Gets or sets the maximum number of status calls. Then the operation fails. Default: 60, which is five minutes with calls of 5 s.
     /// Minimum: 1.
@@ -42,7 +39,7 @@ public sealed class JoinOptions
             throw new ArgumentException($"{nameof(JoinOptions)}: {nameof(MaxTries)} and {nameof(MaxPolls)} must be at least 1.");
         }
 
-        if (CallTimeout <= TimeSpan.Zero || RetryDelay < TimeSpan.Zero || PollInterval < TimeSpan.Zero)
+        if (CallTimeout <= TimeSpan.Zero || RetryDelay < TimeSpan.Zero)
         {
             throw new ArgumentException(
                 $"{nameof(JoinOptions)}: {nameof(CallTimeout)} must be greater than 0, and delays must not be negative.");

@@ -112,9 +112,7 @@ public sealed class JoinToken
     {
         if (!Matches(rootPem))
         {
-            throw new SwarmException(SwarmErrorCode.PermissionDenied,
-                "the join token does not belong to this cluster: the manager has a root certificate with another digest. "
-                + "Check the address. " + HowToGetOne);
+            throw CreateWrongRootError();
         }
     }
 
@@ -136,6 +134,10 @@ public sealed class JoinToken
     /// <summary>Returns the token without its secret. You can log this text.</summary>
     /// <returns>SWMTKN-1-DIGEST-….</returns>
     public override string ToString() => Text[..^SecretLength] + "…";
+
+    internal static SwarmException CreateWrongRootError() => new(
+        SwarmErrorCode.PermissionDenied,
+        "the join token does not belong to this cluster: the manager has a root certificate with another digest. Check the address. " + HowToGetOne);
 
     private static void CheckPart(string part, int length, string what)
     {

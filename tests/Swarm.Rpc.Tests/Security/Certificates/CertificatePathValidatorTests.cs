@@ -19,10 +19,10 @@ public class CertificatePathValidatorTests
         X509Certificate2 cross = Sign(old, "CN=swarm-ca", renewed.Key, authority: true);
         X509Certificate2 leaf = Sign(renewed, "CN=node", ECDsa.Create(ECCurve.NamedCurves.nistP256), authority: false);
 
-        Assert.True(Validate(leaf, [cross], [old.Certificate]).IsValid);
-        Assert.True(Validate(leaf, [], [renewed.Certificate]).IsValid);
-        Assert.False(Validate(leaf, [], [old.Certificate]).IsValid);
-        Assert.False(Validate(leaf, [renewed.Certificate], [old.Certificate]).IsValid);
+        Assert.Null(FindProblem(leaf, [cross], [old.Certificate]));
+        Assert.Null(FindProblem(leaf, [], [renewed.Certificate]));
+        Assert.NotNull(FindProblem(leaf, [], [old.Certificate]));
+        Assert.NotNull(FindProblem(leaf, [renewed.Certificate], [old.Certificate]));
     }
 
     [Fact]
@@ -31,7 +31,7 @@ public class CertificatePathValidatorTests
         Authority trusted = Root("CN=swarm-ca");
         Authority rogue = Root("CN=swarm-ca");
         X509Certificate2 leaf = Sign(rogue, "CN=node", ECDsa.Create(), authority: false);
-        Assert.False(Validate(leaf, [rogue.Certificate], [trusted.Certificate]).IsValid);
+        Assert.NotNull(FindProblem(leaf, [rogue.Certificate], [trusted.Certificate]));
     }
 
     [Fact]
@@ -42,9 +42,9 @@ public class CertificatePathValidatorTests
         var good = new Authority(key, Sign(root, "CN=middle", key, authority: true));
         var bad = new Authority(key, Sign(root, "CN=middle", key, authority: false));
         X509Certificate2 leaf = Sign(good, "CN=node", ECDsa.Create(), authority: false);
-        Assert.True(Validate(leaf, [good.Certificate], [root.Certificate]).IsValid);
-        Assert.Contains("not a certificate authority", Validate(leaf, [bad.Certificate], [root.Certificate]).Problem, StringComparison.Ordinal);
-        Assert.True(Validate(leaf, [bad.Certificate, good.Certificate], [root.Certificate]).IsValid);
+        Assert.Null(FindProblem(leaf, [good.Certificate], [root.Certificate]));
+        Assert.Contains("not a certificate authority", FindProblem(leaf, [bad.Certificate], [root.Certificate]), StringComparison.Ordinal);
+        Assert.Null(FindProblem(leaf, [bad.Certificate, good.Certificate], [root.Certificate]));
     }
 
     [Fact]
@@ -54,8 +54,8 @@ public class CertificatePathValidatorTests
         ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var middle = new Authority(key, Sign(root, "CN=middle", key, authority: true));
         X509Certificate2 leaf = Sign(middle, "CN=node", ECDsa.Create(), authority: false);
-        Assert.Contains("longer than the issuer allows", Validate(leaf, [middle.Certificate], [root.Certificate]).Problem, StringComparison.Ordinal);
-        Assert.True(Validate(Sign(root, "CN=node", ECDsa.Create(), authority: false), [], [root.Certificate]).IsValid);
+        Assert.Contains("longer than the issuer allows", FindProblem(leaf, [middle.Certificate], [root.Certificate]), StringComparison.Ordinal);
+        Assert.Null(FindProblem(Sign(root, "CN=node", ECDsa.Create(), authority: false), [], [root.Certificate]));
     }
 
     [Fact]
@@ -63,9 +63,9 @@ public class CertificatePathValidatorTests
     {
         Authority root = Root("CN=root", notAfter: Now.AddDays(1));
         X509Certificate2 leaf = Sign(root, "CN=node", ECDsa.Create(), authority: false);
-        Assert.True(Validate(leaf, [], [root.Certificate]).IsValid);
-        var result = CertificatePathValidator.Validate(leaf, [], [root.Certificate], CertificatePurpose.Server, Now.AddDays(2));
-        Assert.Contains("expired", result.Problem, StringComparison.Ordinal);
+        Assert.Null(FindProblem(leaf, [], [root.Certificate]));
+        var result = CertificatePathValidator.FindProblem(leaf, [], [root.Certificate], CertificatePurpose.Server, Now.AddDays(2));
+        Assert.Contains("expired", result, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public class CertificatePathValidatorTests
         var second = new Authority(b, Sign(first, "CN=b", b, authority: true));
         first = new Authority(a, Sign(second, "CN=a", a, authority: true));
         X509Certificate2 leaf = Sign(first, "CN=node", ECDsa.Create(), authority: false);
-        Assert.False(Validate(leaf, [first.Certificate, second.Certificate], [trusted.Certificate]).IsValid);
+        Assert.NotNull(FindProblem(leaf, [first.Certificate, second.Certificate], [trusted.Certificate]));
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public class CertificatePathValidatorTests
         using X509Certificate2 root = request.CreateSelfSigned(Now.AddDays(-1), Now.AddDays(10));
         var leaf = new CertificateRequest("CN=node", ECDsa.Create(), HashAlgorithmName.SHA256).Create(
             root.SubjectName, X509SignatureGenerator.CreateForRSA(key, RSASignaturePadding.Pkcs1), Now.AddDays(-1), Now.AddDays(1), [1]);
-        Assert.True(Validate(leaf, [], [root]).IsValid);
+        Assert.Null(FindProblem(leaf, [], [root]));
     }
 
     [Fact]
@@ -101,7 +101,7 @@ public class CertificatePathValidatorTests
         request.CertificateExtensions.Add(new X509Extension("1.2.3.4", [4, 0], critical: true));
         X509Certificate2 leaf = request.Create(
             root.Certificate.SubjectName, X509SignatureGenerator.CreateForECDsa(root.Key), Now.AddDays(-1), Now.AddDays(1), [1]);
-        Assert.Contains("critical", Validate(leaf, [], [root.Certificate]).Problem, StringComparison.Ordinal);
+        Assert.Contains("critical", FindProblem(leaf, [], [root.Certificate]), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -114,8 +114,8 @@ public class CertificatePathValidatorTests
         Assert.All(["swarm-worker", "", "n", "*"], name => Assert.False(CertificatePathValidator.HasName(certificate, name)));
     }
 
-    private static CertificatePathResult Validate(X509Certificate2 leaf, X509Certificate2[] intermediates, X509Certificate2[] roots) =>
-        CertificatePathValidator.Validate(leaf, intermediates, roots, CertificatePurpose.Server, Now);
+    private static string? FindProblem(X509Certificate2 leaf, X509Certificate2[] intermediates, X509Certificate2[] roots) =>
+        CertificatePathValidator.FindProblem(leaf, intermediates, roots, CertificatePurpose.Server, Now);
 
     private static Authority Root(string name, int pathLength = -1, DateTimeOffset? notAfter = null)
     {

@@ -63,10 +63,10 @@ public sealed class ClientCredentialsTests
         Assert.Equal(["1.3.6.1.5.5.7.3.2"], certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().Single()
             .EnhancedKeyUsages.Cast<Oid>().Select(static o => o.Value));
         Assert.False(CertificatePathValidator.HasName(certificate, "swarm-manager"));
-        Assert.True(CertificatePathValidator.Validate(certificate, [], [root], CertificatePurpose.Client, TestTime.Now).IsValid);
+        Assert.Null(CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Client, TestTime.Now));
         Assert.Equal(
             "the certificate cannot be used as a server certificate",
-            CertificatePathValidator.Validate(certificate, [], [root], CertificatePurpose.Server, TestTime.Now).Problem);
+            CertificatePathValidator.FindProblem(certificate, [], [root], CertificatePurpose.Server, TestTime.Now));
     }
 
     [Fact]
