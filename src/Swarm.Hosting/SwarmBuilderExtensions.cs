@@ -3,13 +3,14 @@ using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Scheduler;
 using Swarm.Store;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
-/// <summary>Configures how a node finds its cluster, and extends the managers.</summary>
+/// <summary>Configures how a node finds its cluster, and adds plugins and extensions of the managers.</summary>
 public static class SwarmBuilderExtensions
 {
     /// <summary>Sets a fixed list of managers.</summary>
@@ -125,6 +126,25 @@ public static class SwarmBuilderExtensions
         ArgumentException.ThrowIfNullOrEmpty(name);
         builder.Services.AddSingleton(
             new SecretDriverRegistration(name, static services => ActivatorUtilities.CreateInstance<T>(services)));
+        return builder;
+    }
+
+    /// <summary>
+    /// Adds a storage plugin for cluster volumes. The plugin is a program on this machine that uses the Container Storage Interface (CSI). It
+    /// does not have to run when the node starts. Add it on all nodes that can become managers, and on all nodes whose tasks use its volumes.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="name">The name. Volumes select their plugin by this name.</param>
+    /// <param name="socketPath">The path of the Unix socket on which the plugin listens.</param>
+    /// <returns>The builder.</returns>
+    public static ISwarmBuilder AddVolumePlugin(this ISwarmBuilder builder, string name, string socketPath)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(socketPath);
+        builder.Services.AddSingleton(new VolumePluginRegistration(name, socketPath));
+        builder.Services.TryAddSingleton<IVolumePlugins>(static services => new VolumePluginSockets(
+            services.GetServices<VolumePluginRegistration>().Select(static p => KeyValuePair.Create(p.Name, p.Socket))));
         return builder;
     }
 }

@@ -25,7 +25,7 @@ internal static class GuardedSocket
         string path = endPoint.ToString()!;
         CreateDirectory(path);
         using var pathLock = ControlSocketLock.Acquire(endPoint, Setting);
-        Socket socket = ControlSocket.Bind(endPoint);
+        Socket socket = PrivateSocket.Bind(endPoint);
         try
         {
             if (group.Length > 0)

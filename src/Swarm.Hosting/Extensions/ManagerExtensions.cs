@@ -103,3 +103,20 @@ internal static class ManagerExtensions
         }
     }
 }
+
+/// <summary>A controller that the host program added.</summary>
+internal sealed record ControllerRegistration(Func<IServiceProvider, IController> Create);
+
+/// <summary>A reactor that the host program added.</summary>
+internal sealed record ReactorRegistration(Func<IServiceProvider, IReactor> Create);
+
+/// <summary>A placement plugin that the host program added.</summary>
+internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlacementPlugin> Create);
+
+/// <summary>A secret driver that the host program added.</summary>
+internal sealed record SecretDriverRegistration(string Name, Func<IServiceProvider, ISecretDriver> Create);
+
+/// <summary>A storage plugin that the host program has registered.</summary>
+/// <param name="Name">The name of the plugin.</param>
+/// <param name="Socket">The path of its socket.</param>
+internal sealed record VolumePluginRegistration(string Name, string Socket);

@@ -119,3 +119,73 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
         }
     }
 }
+
+/// <summary>An input of <see cref="LeaseMachine"/>.</summary>
+internal abstract record LeaseInput
+{
+    /// <summary>The time <see cref="LeaseMachine.NextDue"/> was reached. Also the first input.</summary>
+    internal sealed record Ticked : LeaseInput;
+
+    /// <summary>The leader responded to the last request.</summary>
+    /// <param name="Leases">The leases that this node holds.</param>
+    internal sealed record Responded(IReadOnlyList<HeldLease> Leases) : LeaseInput;
+
+    /// <summary>The last request failed, or its time limit has passed.</summary>
+    internal sealed record CallFailed : LeaseInput;
+
+    /// <summary>Work has ended.</summary>
+    /// <param name="Name">The name of the work.</param>
+    /// <param name="HasFailed">True if the work threw an exception.</param>
+    internal sealed record WorkEnded(string Name, bool HasFailed) : LeaseInput;
+
+    /// <summary>The host is stopping.</summary>
+    internal sealed record Stopped : LeaseInput;
+}
+
+/// <summary>An output of <see cref="LeaseMachine"/>. <see cref="LeaseRunner"/> executes it.</summary>
+internal abstract record LeaseOutput
+{
+    /// <summary>Send a request to the leader. It ends with Responded or CallFailed.</summary>
+    /// <param name="Names">The leases to renew or acquire.</param>
+    /// <param name="Released">The leases to release, with the terms in which this node held them.</param>
+    internal sealed record Call(IReadOnlyList<string> Names, IReadOnlyList<HeldLease> Released) : LeaseOutput;
+
+    /// <summary>Start the work. It ends with WorkEnded.</summary>
+    /// <param name="Name">The name of the work.</param>
+    /// <param name="Term">The number of the term.</param>
+    internal sealed record Start(string Name, long Term) : LeaseOutput;
+
+    /// <summary>Request the work to stop.</summary>
+    /// <param name="Name">The name of the work.</param>
+    /// <param name="IsShutdown">True if the host is stopping. False if the lease could not be renewed.</param>
+    internal sealed record Stop(string Name, bool IsShutdown) : LeaseOutput;
+
+    /// <summary>Report that the work ignores the stop request, and that another node can now start the same work.</summary>
+    /// <param name="Name">The name of the work.</param>
+    internal sealed record ReportOverdue(string Name) : LeaseOutput;
+}
+
+/// <summary>
+/// The times that a node uses for its leases. <see cref="StopAfter"/> and <see cref="EndAfter"/> count from the moment at which the node
+/// sent its last successful request.
+/// </summary>
+internal static class LeaseTimes
+{
+    /// <summary>The time between two requests.</summary>
+    public static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(3);
+
+    /// <summary>The time from a failed request to the next one.</summary>
+    public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>The time limit for one request.</summary>
+    public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+
+    /// <summary>After this time, the work must stop. Until then, the node can make several attempts with different managers.</summary>
+    public static readonly TimeSpan StopAfter = TimeSpan.FromSeconds(9);
+
+    /// <summary>
+    /// After this time, the work must have ended. The rest of <see cref="LeaseRules.Duration"/> is a margin: the clocks of the node and the
+    /// leader can differ by 13 % in speed.
+    /// </summary>
+    public static readonly TimeSpan EndAfter = TimeSpan.FromSeconds(13);
+}

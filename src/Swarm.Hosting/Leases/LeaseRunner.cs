@@ -202,3 +202,77 @@ internal sealed class LeaseRunner : IAsyncDisposable
         }
     }
 }
+
+/// <summary>
+/// One run of leader-only work. The work and the callbacks of its cancellation run in their own mailboxes, because both can block.
+/// </summary>
+/// <param name="mailboxes">Creates the mailboxes.</param>
+/// <param name="name">The name of the work.</param>
+#pragma warning disable CA1001 // A stop request can arrive after the work has ended. So the source of the token is never disposed.
+internal sealed class LeaderOnlyRun(IMailboxFactory mailboxes, string name)
+#pragma warning restore CA1001
+{
+    private readonly Mailbox _work = mailboxes.Create($"leader-only {name}");
+    private readonly Mailbox _cancellation = mailboxes.Create($"leader-only {name}/stop");
+    private readonly CancellationTokenSource _stop = new();
+
+    /// <summary>Runs the work.</summary>
+    /// <param name="work">The work. It must end when its token is cancelled.</param>
+    /// <returns>The error of the work. Null if the work completed, or if it ended because of a stop request.</returns>
+    public async Task<Exception?> RunAsync(Func<CancellationToken, Task> work)
+    {
+        try
+        {
+            await _work.RunAsync(() => work(_stop.Token));
+            return null;
+        }
+        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
+        {
+            return null;
+        }
+        catch (Exception e)
+        {
+            // This is code of the user. Any exception ends only this run.
+            return e;
+        }
+    }
+
+    /// <summary>Requests the work to stop.</summary>
+    public void RequestStop() => _cancellation.Post(() =>
+    {
+        try
+        {
+            _stop.Cancel();
+        }
+        catch (AggregateException)
+        {
+            // A callback of the work failed. The work itself decides whether this is an error.
+        }
+    });
+}
+
+/// <summary>
+/// A clock that never shows less time than has really passed. On Linux, the monotonic clock stops while the machine is suspended. A holder
+/// of a lease must count this time, too. Belongs to one mailbox.
+/// </summary>
+/// <param name="time">The system time, which can change, and a monotonic counter.</param>
+internal sealed class LeaseClock(TimeProvider time)
+{
+    private long _count = time.GetTimestamp();
+    private DateTimeOffset _system = time.GetUtcNow();
+    private DateTimeOffset _now = time.GetUtcNow();
+
+    /// <summary>Gets the current time. It never goes back. If someone sets the system time forward, this time follows.</summary>
+    public DateTimeOffset Now
+    {
+        get
+        {
+            long count = time.GetTimestamp();
+            DateTimeOffset system = time.GetUtcNow();
+            TimeSpan counted = time.GetElapsedTime(_count, count);
+            _now += system - _system > counted ? system - _system : counted;
+            (_count, _system) = (count, system);
+            return _now;
+        }
+    }
+}

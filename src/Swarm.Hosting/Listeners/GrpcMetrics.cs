@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
+using System.Globalization;
 using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Swarm.Core;
 
 namespace Swarm.Rpc.Server;
@@ -67,4 +69,51 @@ internal static class GrpcMetrics
 
     // Go writes this word with one l.
     private static string GetCode(StatusCode code) => code == StatusCode.Cancelled ? "Canceled" : code.ToString();
+}
+
+/// <summary>
+/// HTTP middleware that adds the gRPC status to the metric <c>http.server.request.duration</c> of ASP.NET Core. Without it, a failed call
+/// looks like a successful one, because its HTTP status is 200.
+/// </summary>
+internal static class GrpcStatusTag
+{
+    // The label has this name in the semantic conventions of OpenTelemetry. Its value is the number of the status.
+    private const string Name = "rpc.grpc.status_code";
+    private const string Header = "grpc-status";
+
+    public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    {
+        await next(context);
+        if (context.Features.Get<IHttpMetricsTagsFeature>() is { } metric && FindStatus(context) is { } status)
+        {
+            metric.Tags.Add(new KeyValuePair<string, object?>(Name, status));
+        }
+    }
+
+    /// <summary>Gets the gRPC status of a response.</summary>
+    /// <returns>The number of the status. Null if the call was interrupted.</returns>
+    public static int? FindStatus(HttpContext context)
+    {
+        // The status is in the headers if the response has no message, otherwise in the trailers.
+        string? status = context.Response.Headers[Header];
+        status ??= context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers[Header].ToString();
+        return int.TryParse(status, NumberStyles.None, CultureInfo.InvariantCulture, out int code) ? code : null;
+    }
+}
+
+/// <summary>
+/// The metrics of all servers in this process. docs/observability.md lists them. ASP.NET Core already measures calls and connections.
+/// </summary>
+internal static class RpcServerMeter
+{
+    private static readonly Meter Meter = new(SwarmTelemetry.RpcServer);
+
+    private static readonly Counter<long> Rejected = Meter.CreateCounter<long>(
+        "swarm.rpc.connections.rejected", "{connection}", "Connections that the server closed because of their certificate or a limit");
+
+    /// <summary>Counts a connection with a certificate that is not valid.</summary>
+    public static void CertificateRejected() => Rejected.Add(1, new KeyValuePair<string, object?>("reason", "certificate"));
+
+    /// <summary>Counts a connection that exceeded a limit for callers without a certificate.</summary>
+    public static void LimitExceeded() => Rejected.Add(1, new KeyValuePair<string, object?>("reason", "limit"));
 }

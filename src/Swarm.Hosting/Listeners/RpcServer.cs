@@ -171,7 +171,7 @@ public sealed class RpcServer : IAsyncDisposable
                 l.UseHttps(Handshake(askClient: false));
                 l.Use(next => new AuthorityMiddleware(next, logger).OnConnectionAsync);
             },
-            ControlSocket.Bind,
+            PrivateSocket.Bind,
             gate: null,
             _loggers);
         _listeners.Add(listener);

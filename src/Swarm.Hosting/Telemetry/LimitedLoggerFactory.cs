@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
 
 namespace Swarm.Hosting;
@@ -50,4 +51,56 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
             }
         }
     }
+}
+
+/// <summary>The use of a line of the log.</summary>
+internal enum LineUse
+{
+    /// <summary>The line is written.</summary>
+    Written,
+
+    /// <summary>The line is written. If it repeats, the next ones are hidden for some time.</summary>
+    LastOfMany,
+
+    /// <summary>The line is not written, because the same line was written often.</summary>
+    Hidden,
+}
+
+/// <summary>Decides which lines of a log are written: the same line ten times, and after that once in ten minutes. Thread-safe.</summary>
+/// <param name="time">The clock.</param>
+internal sealed class LineLimit(TimeProvider time)
+{
+    /// <summary>The number of equal lines that can follow each other without a limit.</summary>
+    public const int Burst = 10;
+
+    /// <summary>The time after which one more equal line is written.</summary>
+    public static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
+
+    private const int MaxLines = 1000;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<string, Budget> _lines = new(StringComparer.Ordinal);
+
+    /// <summary>Counts a line.</summary>
+    /// <param name="line">The text.</param>
+    /// <returns>Whether the line is written.</returns>
+    public LineUse Use(string line)
+    {
+        long now = time.GetTimestamp();
+        lock (_gate)
+        {
+            if (_lines.Count >= MaxLines && !_lines.ContainsKey(line))
+            {
+                // A program can write different lines forever. Then the lines that repeat appear again sooner.
+                _lines.Clear();
+            }
+
+            ref Budget budget = ref CollectionsMarshal.GetValueRefOrAddDefault(_lines, line, out bool exists)!;
+            double left = exists ? Math.Min(Burst, budget.Left + (time.GetElapsedTime(budget.Counted, now) / Interval)) : Burst;
+            bool isWritten = left >= 1;
+            budget = new Budget(isWritten ? left - 1 : left, now);
+            return !isWritten ? LineUse.Hidden : budget.Left < 1 ? LineUse.LastOfMany : LineUse.Written;
+        }
+    }
+
+    private readonly record struct Budget(double Left, long Counted);
 }

@@ -26,7 +26,7 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
     /// <returns>
     /// Null for in-memory connections. They need no such stream, and it would continue outside of the mailbox of the service.
     /// </returns>
-    public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) => requests is MessageReader<T> ? null : new RequestStream<T>(requests);
+    public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) => requests is InboxReader<T> ? null : new RequestStream<T>(requests);
 
     /// <inheritdoc/>
     public Task<bool> MoveNext(CancellationToken cancellationToken)

@@ -8,7 +8,7 @@ namespace Swarm.Rpc.InMemory;
 internal sealed class ClientCall : IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly Link _link;
+    private readonly InMemoryLink _link;
     private readonly TaskCompletionSource<Metadata> _headers = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenRegistration _cancellation;
     private readonly ITimer? _deadline;
@@ -17,11 +17,11 @@ internal sealed class ClientCall : IDisposable
     private Metadata _trailers = [];
     private bool _halfClosed;
 
-    public ClientCall(Link link, Mailbox mailbox, InMemoryNetworkOptions options, string method, CallOptions call)
+    public ClientCall(InMemoryLink link, Mailbox mailbox, InMemoryNetworkOptions options, string method, CallOptions call)
     {
         _link = link;
-        Inbox = new Inbox(mailbox, () => link.SendToServer(0, () => _server?.Window.Release()));
-        Window = new Window(options.WindowMessages);
+        Inbox = new Inbox(mailbox, () => link.SendToServer(0, () => _server?.SendWindow.Release()));
+        SendWindow = new SendWindow(options.WindowMessages);
         Metadata headers = call.Headers ?? [];
         DateTime deadline = call.Deadline ?? DateTime.MaxValue;
 
@@ -51,7 +51,7 @@ internal sealed class ClientCall : IDisposable
 
     public Inbox Inbox { get; }
 
-    public Window Window { get; }
+    public SendWindow SendWindow { get; }
 
     public Task<Metadata> Headers => _headers.Task;
 
@@ -67,7 +67,7 @@ internal sealed class ClientCall : IDisposable
             throw new InvalidOperationException("the stream is completed, so you cannot write to it");
         }
 
-        await Window.AcquireAsync();
+        await SendWindow.AcquireAsync();
         _link.SendToServer(message.Length, () => _server?.Inbox.Put(message));
     }
 
@@ -127,7 +127,7 @@ internal sealed class ClientCall : IDisposable
         }
 
         Inbox.End(() => status.StatusCode == StatusCode.OK ? null : Error(), discard);
-        Window.End(Error);
+        SendWindow.End(Error);
         return true;
     }
 

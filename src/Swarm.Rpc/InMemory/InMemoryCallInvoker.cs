@@ -5,7 +5,7 @@ using Swarm.Core;
 namespace Swarm.Rpc.InMemory;
 
 /// <summary>The call invoker for generated clients.</summary>
-internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbox mailbox, Func<Link> link) : CallInvoker
+internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbox mailbox, Func<InMemoryLink> link) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions callOptions, TRequest request)
@@ -32,7 +32,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
         ClientCall call = Begin(method, callOptions);
         Post(call, method, request);
         return new AsyncServerStreamingCall<TResponse>(
-            new MessageReader<TResponse>(call.Inbox, method.ResponseMarshaller), call.Headers, () => call.Status, () => call.Trailers, call.Dispose);
+            new InboxReader<TResponse>(call.Inbox, method.ResponseMarshaller), call.Headers, () => call.Status, () => call.Trailers, call.Dispose);
     }
 
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
@@ -54,7 +54,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
         ClientCall call = Begin(method, callOptions);
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
             new Writer<TRequest>(call, method.RequestMarshaller, options.MaxMessageSize),
-            new MessageReader<TResponse>(call.Inbox, method.ResponseMarshaller),
+            new InboxReader<TResponse>(call.Inbox, method.ResponseMarshaller),
             call.Headers,
             () => call.Status,
             () => call.Trailers,

@@ -25,7 +25,7 @@ public sealed class InMemoryHost : IRpcTransport
     public string Name { get; }
 
     /// <inheritdoc/>
-    public IRpcConnector CreateConnector(RpcTrust trust) => new Connector(_network, new Side(Name, _mailbox), trust);
+    public IRpcConnector CreateConnector(RpcTrust trust) => new InMemoryConnector(_network, new LinkEnd(Name, _mailbox), trust);
 
     /// <summary>Starts to serve services at an address.</summary>
     /// <param name="address">HOST:PORT as clients use it, or unix:///PATH for a local address.</param>
@@ -43,7 +43,7 @@ public sealed class InMemoryHost : IRpcTransport
         InMemoryListenOptions? options = null)
     {
         options ??= new InMemoryListenOptions();
-        var listener = new Listener(_network, new Side(Name, mailbox), Listener.KeyOf(address, options.IsLocal ? Name : null),
+        var listener = new InMemoryListener(_network, new LinkEnd(Name, mailbox), InMemoryListener.KeyOf(address, options.IsLocal ? Name : null),
             credentials, options);
         var authorization = new AuthorizationInterceptor(
             new CallerAuthorizer(options, credentials, mailbox.Time), static context => ((ServerContext)context).PeerIdentity);

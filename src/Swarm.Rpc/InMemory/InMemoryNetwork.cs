@@ -17,8 +17,8 @@ namespace Swarm.Rpc;
 public sealed class InMemoryNetwork
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
-    private readonly LinkedList<Link> _links = new();
+    private readonly Dictionary<string, InMemoryListener> _listeners = new(StringComparer.Ordinal);
+    private readonly LinkedList<InMemoryLink> _links = new();
 
     /// <summary>Creates an empty network.</summary>
     /// <param name="options">The options of the network. Default: all default values.</param>
@@ -46,7 +46,7 @@ public sealed class InMemoryNetwork
     /// <param name="other">The other host.</param>
     public void Break(string host, string other)
     {
-        foreach (Link link in LinksOf(host))
+        foreach (InMemoryLink link in LinksOf(host))
         {
             if (link.Client.Host == other || link.Server.Host == other)
             {
@@ -66,23 +66,23 @@ public sealed class InMemoryNetwork
     /// </param>
     public void Crash(string host, bool silently = false)
     {
-        Listener[] closed;
+        InMemoryListener[] closed;
         lock (_gate)
         {
             closed = [.. _listeners.Values.Where(l => l.Host == host).OrderBy(l => l.Key, StringComparer.Ordinal)];
-            foreach (Listener listener in closed)
+            foreach (InMemoryListener listener in closed)
             {
                 _listeners.Remove(listener.Key);
             }
         }
 
-        foreach (Link link in LinksOf(host))
+        foreach (InMemoryLink link in LinksOf(host))
         {
             link.Crash(host, silently);
         }
     }
 
-    internal void Add(Listener listener)
+    internal void Add(InMemoryListener listener)
     {
         lock (_gate)
         {
@@ -93,7 +93,7 @@ public sealed class InMemoryNetwork
         }
     }
 
-    internal void Remove(Listener listener)
+    internal void Remove(InMemoryListener listener)
     {
         lock (_gate)
         {
@@ -103,7 +103,7 @@ public sealed class InMemoryNetwork
             }
         }
 
-        foreach (Link link in LinksOf(listener.Host))
+        foreach (InMemoryLink link in LinksOf(listener.Host))
         {
             if (link.Listener == listener)
             {
@@ -112,16 +112,16 @@ public sealed class InMemoryNetwork
         }
     }
 
-    internal Listener? Find(string fromHost, string address)
+    internal InMemoryListener? Find(string fromHost, string address)
     {
         lock (_gate)
         {
-            return _listeners.GetValueOrDefault(Listener.KeyOf(address, null))
-                ?? _listeners.GetValueOrDefault(Listener.KeyOf(address, fromHost));
+            return _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, null))
+                ?? _listeners.GetValueOrDefault(InMemoryListener.KeyOf(address, fromHost));
         }
     }
 
-    internal LinkedListNode<Link> Register(Link link)
+    internal LinkedListNode<InMemoryLink> Register(InMemoryLink link)
     {
         lock (_gate)
         {
@@ -129,7 +129,7 @@ public sealed class InMemoryNetwork
         }
     }
 
-    internal void Unregister(LinkedListNode<Link> node)
+    internal void Unregister(LinkedListNode<InMemoryLink> node)
     {
         lock (_gate)
         {
@@ -140,7 +140,7 @@ public sealed class InMemoryNetwork
         }
     }
 
-    private Link[] LinksOf(string host)
+    private InMemoryLink[] LinksOf(string host)
     {
         lock (_gate)
         {

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
 using Swarm.Core;
 
 namespace Swarm.Rpc.InMemory;
@@ -190,4 +191,22 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
 
         public CancellationTokenRegistration Registration { get; set; }
     }
+}
+
+/// <summary>Reads a stream of messages, on the client or on the server.</summary>
+internal sealed class InboxReader<T> : IAsyncStreamReader<T>
+{
+    private readonly Inbox _inbox;
+    private readonly Action<byte[]> _take;
+
+    public InboxReader(Inbox inbox, Marshaller<T> marshaller)
+    {
+        _inbox = inbox;
+        _take = bytes => Current = Marshalling.Read(marshaller, bytes);
+    }
+
+    public T Current { get; private set; } = default!;
+
+    // Not an async method. The remarks of Inbox explain why.
+    public Task<bool> MoveNext(CancellationToken cancellationToken) => _inbox.MoveNextAsync(_take, cancellationToken);
 }

@@ -9,30 +9,30 @@ namespace Swarm.Rpc.InMemory;
 internal sealed class ServerCall
 #pragma warning restore CA1001
 {
-    private readonly Link _link;
+    private readonly InMemoryLink _link;
     private readonly ClientCall _client;
     private readonly CancellationTokenSource _cancellation = new();
     private ITimer? _deadline;
     private bool _headersSent;
     private bool _ended;
 
-    private ServerCall(Link link, InMemoryNetworkOptions options, ClientCall client)
+    private ServerCall(InMemoryLink link, InMemoryNetworkOptions options, ClientCall client)
     {
         _link = link;
         _client = client;
-        Inbox = new Inbox(link.Server.Mailbox, () => link.SendToClient(0, client.Window.Release));
-        Window = new Window(options.WindowMessages);
+        Inbox = new Inbox(link.Server.Mailbox, () => link.SendToClient(0, client.SendWindow.Release));
+        SendWindow = new SendWindow(options.WindowMessages);
     }
 
     public Inbox Inbox { get; }
 
-    public Window Window { get; }
+    public SendWindow SendWindow { get; }
 
     public CancellationToken Cancelled => _cancellation.Token;
 
     /// <summary>Starts the service method for a call that arrived.</summary>
     public static ServerCall Begin(
-        Link link, InMemoryNetworkOptions options, ClientCall client, string method, Metadata headers, TimeSpan? timeout)
+        InMemoryLink link, InMemoryNetworkOptions options, ClientCall client, string method, Metadata headers, TimeSpan? timeout)
     {
         var call = new ServerCall(link, options, client);
         link.Add(call);
@@ -68,7 +68,7 @@ internal sealed class ServerCall
         }
 
         Inbox.End(() => new OperationCanceledException("the caller cancelled the call"), discard: true);
-        Window.End(() => new OperationCanceledException("the caller cancelled the call"));
+        SendWindow.End(() => new OperationCanceledException("the caller cancelled the call"));
         _cancellation.Cancel();
     }
 
@@ -90,7 +90,7 @@ internal sealed class ServerCall
             SendHeaders([]);
         }
 
-        await Window.AcquireAsync();
+        await SendWindow.AcquireAsync();
         _link.SendToClient(message.Length, () => _client.Inbox.Put(message));
     }
 
@@ -126,4 +126,50 @@ internal sealed class ServerCall
         _link.Remove(this);
         _link.SendToClient(0, () => _client.OnEnd(status, trailers));
     }
+}
+
+/// <summary>The context that a service receives with a call.</summary>
+internal sealed class ServerContext(ServerCall call, string method, Metadata headers, DateTime deadline, PeerIdentity peer)
+    : ServerCallContext
+{
+    private readonly Metadata _trailers = [];
+    private readonly Dictionary<object, object> _userState = [];
+    private Status _status = Status.DefaultSuccess;
+
+    public PeerIdentity PeerIdentity => peer;
+
+    protected override string MethodCore => method;
+
+    protected override string HostCore => "";
+
+    protected override string PeerCore => peer.IsLocal ? "local" : $"memory:{peer.RemoteAddress}";
+
+    protected override DateTime DeadlineCore => deadline;
+
+    protected override Metadata RequestHeadersCore => headers;
+
+    protected override CancellationToken CancellationTokenCore => call.Cancelled;
+
+    protected override Metadata ResponseTrailersCore => _trailers;
+
+    protected override Status StatusCore
+    {
+        get => _status;
+        set => _status = value;
+    }
+
+    protected override WriteOptions? WriteOptionsCore { get; set; }
+
+    protected override AuthContext AuthContextCore { get; } = new(null, []);
+
+    protected override IDictionary<object, object> UserStateCore => _userState;
+
+    protected override Task WriteResponseHeadersAsyncCore(Metadata responseHeaders)
+    {
+        call.SendHeaders(responseHeaders);
+        return Task.CompletedTask;
+    }
+
+    protected override ContextPropagationToken CreatePropagationTokenCore(ContextPropagationOptions? options) =>
+        throw new NotSupportedException("in-memory calls do not support propagation tokens. Pass the deadline as a call option.");
 }

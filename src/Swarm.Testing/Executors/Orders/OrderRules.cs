@@ -41,3 +41,41 @@ internal static class OrderRules
         _ => phase,
     };
 }
+
+/// <summary>The phase of a task, as its caller knows it.</summary>
+internal enum Phase
+{
+    New,
+    Prepared,
+    Running,
+
+    /// <summary>The task ran and was stopped.</summary>
+    Stopped,
+
+    /// <summary>The task was stopped before it ran. It will never run.</summary>
+    Idle,
+    Removed,
+
+    /// <summary>
+    /// The task was removed, but a new controller exists for it. This happens if an agent crashes before it stores the removal.
+    /// </summary>
+    Gone,
+}
+
+/// <summary>The actions of the caller of a controller.</summary>
+internal enum CallerAction
+{
+    Update,
+    Prepare,
+    Start,
+    Wait,
+    Shutdown,
+    Terminate,
+    Remove,
+
+    /// <summary>Close the controller, check that it is closed, and continue with a new one.</summary>
+    Close,
+
+    /// <summary>Simulate a crash and a restart of the agent.</summary>
+    Crash,
+}

@@ -7,7 +7,7 @@ namespace Swarm.Rpc.InMemory;
 /// One direction of a connection. It delivers transmissions in order, possibly late. After a loss it delivers nothing. The lock of its link
 /// protects it.
 /// </summary>
-internal sealed class Direction(Side to, Lock gate)
+internal sealed class TransmissionQueue(LinkEnd to, Lock gate)
 {
     private readonly MonotonicClock _clock = new(to.Mailbox.Time);
     private readonly Queue<(DateTimeOffset Due, Action Chunk)> _inFlight = new();

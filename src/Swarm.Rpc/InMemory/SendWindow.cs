@@ -2,7 +2,7 @@
 namespace Swarm.Rpc.InMemory;
 
 /// <summary>Limits how many messages a writer can send before the reader takes some of them. Thread-safe.</summary>
-internal sealed class Window(int size)
+internal sealed class SendWindow(int size)
 {
     private readonly Lock _gate = new();
     private int _available = size;

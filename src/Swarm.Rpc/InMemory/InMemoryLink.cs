@@ -10,17 +10,17 @@ namespace Swarm.Rpc.InMemory;
 /// client's mailbox and server calls in the server's mailbox. They share only the state that the lock protects.
 /// </summary>
 #pragma warning disable CA1001 // Break always ends a link, and disposes its timers.
-internal sealed class Link
+internal sealed class InMemoryLink
 #pragma warning restore CA1001
 {
     private readonly Lock _gate = new();
     private readonly InMemoryNetwork _network;
-    private readonly Direction _toServer;
-    private readonly Direction _toClient;
+    private readonly TransmissionQueue _toServer;
+    private readonly TransmissionQueue _toClient;
     private readonly List<ClientCall> _clientCalls = [];
     private readonly List<ServerCall> _serverCalls = [];
     private readonly Queue<Action> _beforeOpen = new();
-    private readonly LinkedListNode<Link> _node;
+    private readonly LinkedListNode<InMemoryLink> _node;
     private ITimer? _connectTimer;
     private ITimer? _lossTimer;
     private SwarmException? _broken;
@@ -32,34 +32,34 @@ internal sealed class Link
     private bool _open;
     private bool _accepted;
 
-    private Link(InMemoryNetwork network, Side client, Side server, Listener? listener)
+    private InMemoryLink(InMemoryNetwork network, LinkEnd client, LinkEnd server, InMemoryListener? listener)
     {
         _network = network;
         Client = client;
         Server = server;
         Listener = listener;
-        _toServer = new Direction(server, _gate);
-        _toClient = new Direction(client, _gate);
+        _toServer = new TransmissionQueue(server, _gate);
+        _toClient = new TransmissionQueue(client, _gate);
         _node = network.Register(this);
     }
 
-    public Side Client { get; }
+    public LinkEnd Client { get; }
 
-    public Side Server { get; }
+    public LinkEnd Server { get; }
 
-    public Listener? Listener { get; }
+    public InMemoryListener? Listener { get; }
 
     public PeerIdentity? Peer { get; private set; }
 
     public bool IsBroken => Volatile.Read(ref _broken) is not null;
 
     /// <summary>Opens a connection. Calls can be added immediately. They are sent when the connection is open.</summary>
-    public static Link Open(InMemoryNetwork network, Side client, RpcTrust trust, string address, string serverName)
+    public static InMemoryLink Open(InMemoryNetwork network, LinkEnd client, RpcTrust trust, string address, string serverName)
     {
-        Listener? listener = network.Find(client.Host, address);
+        InMemoryListener? listener = network.Find(client.Host, address);
         int colon = address.LastIndexOf(':');
-        var server = listener?.Side ?? new Side(colon > 0 ? address[..colon] : address, client.Mailbox);
-        var link = new Link(network, client, server, listener);
+        var server = listener?.End ?? new LinkEnd(colon > 0 ? address[..colon] : address, client.Mailbox);
+        var link = new InMemoryLink(network, client, server, listener);
         link._connectTimer = client.Mailbox.Time.CreateTimer(
             _ => link.ConnectTimedOut(address), null, network.Options.ConnectTimeout, Timeout.InfiniteTimeSpan);
         link._clientCredentials = trust.Current;
@@ -242,7 +242,7 @@ internal sealed class Link
 
     private void Send(bool toServer, int size, Action chunk)
     {
-        (Side from, Side to, Direction direction) = toServer ? (Client, Server, _toServer) : (Server, Client, _toClient);
+        (LinkEnd from, LinkEnd to, TransmissionQueue direction) = toServer ? (Client, Server, _toServer) : (Server, Client, _toClient);
         if (IsBroken)
         {
             return;
@@ -390,3 +390,6 @@ internal sealed class Link
         }
     }
 }
+
+/// <summary>One end of a connection: the name of its host, and the mailbox that processes what arrives.</summary>
+internal sealed record LinkEnd(string Host, Mailbox Mailbox);

@@ -6,7 +6,7 @@ using Microsoft.Win32.SafeHandles;
 namespace Swarm.Rpc.Server;
 
 /// <summary>Creates the file of a control socket with its permissions.</summary>
-internal static class ControlSocket
+internal static class PrivateSocket
 {
     /// <summary>
     /// Creates and binds the socket. Only its owner can open it. Nobody can connect before the permissions are set, because the socket does

@@ -5,26 +5,26 @@ using Swarm.Core;
 namespace Swarm.Rpc.InMemory;
 
 /// <summary>Opens connections from one host.</summary>
-internal sealed class Connector(InMemoryNetwork network, Side side, RpcTrust trust) : IRpcConnector
+internal sealed class InMemoryConnector(InMemoryNetwork network, LinkEnd end, RpcTrust trust) : IRpcConnector
 {
-    public IRpcConnection Connect(string address, string serverName) => new Connection(network, side, trust, address, serverName);
+    public IRpcConnection Connect(string address, string serverName) => new Connection(network, end, trust, address, serverName);
 
     /// <summary>A connection that opens again after each interruption, as a gRPC channel does.</summary>
     private sealed class Connection : IRpcConnection
     {
         private readonly Lock _gate = new();
-        private readonly Func<Link> _dial;
+        private readonly Func<InMemoryLink> _dial;
         private readonly RpcTrust _trust;
-        private readonly List<Link> _retiredLinks = [];
-        private Link? _link;
+        private readonly List<InMemoryLink> _retiredLinks = [];
+        private InMemoryLink? _link;
         private int _generation;
         private bool _disposed;
 
-        public Connection(InMemoryNetwork network, Side side, RpcTrust trust, string address, string serverName)
+        public Connection(InMemoryNetwork network, LinkEnd end, RpcTrust trust, string address, string serverName)
         {
             _trust = trust;
-            _dial = () => Link.Open(network, side, trust, address, serverName);
-            Invoker = new InMemoryCallInvoker(network.Options, side.Mailbox, Current);
+            _dial = () => InMemoryLink.Open(network, end, trust, address, serverName);
+            Invoker = new InMemoryCallInvoker(network.Options, end.Mailbox, Current);
         }
 
         public CallInvoker Invoker { get; }
@@ -54,7 +54,7 @@ internal sealed class Connector(InMemoryNetwork network, Side side, RpcTrust tru
             return ValueTask.CompletedTask;
         }
 
-        private Link Current()
+        private InMemoryLink Current()
         {
             lock (_gate)
             {
