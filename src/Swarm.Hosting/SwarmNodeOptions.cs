@@ -18,10 +18,10 @@ public sealed class SwarmNodeOptions
     /// <summary>
     /// The maximum length of a unix socket path on Linux in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
     /// </summary>
-    public const int MaxSocketPath = 107;
+    public const int MaxSocketPath = Rpc.RpcAddress.MaxSocketPath;
 
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
-    public const int MaxManagers = 64;
+    internal const int MaxManagers = 64;
 
     /// <summary>
     /// Gets or sets the directory in which the node stores its certificate and tasks. It is created if it does not exist. Other users

@@ -41,7 +41,7 @@ public sealed class GrpcConnector : IRpcConnector
         {
             HttpHandler = handler,
             DisposeHttpClient = true,
-            MaxReceiveMessageSize = _options.MaxReceiveSize,
+            MaxReceiveMessageSize = RpcClientOptions.MaxReceiveSize,
             MaxSendMessageSize = _options.MaxSendSize,
             MaxRetryAttempts = 1,
         });

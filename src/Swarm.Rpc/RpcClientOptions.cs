@@ -4,16 +4,11 @@ namespace Swarm.Rpc;
 /// <summary>Options for client connections. Do not change them after a connector is created.</summary>
 public sealed class RpcClientOptions
 {
-    internal const int ReceiveSizeDefault = 256 * 1024 * 1024;
+    // The first message of assignments, and messages of SwarmKit's managers in a session, can be larger than 4 MiB.
+    internal const int MaxReceiveSize = 256 * 1024 * 1024;
 
     /// <summary>Gets or sets the time limit for connecting, including the TLS handshake. Default: 10 s.</summary>
     public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);
-
-    /// <summary>
-    /// Gets or sets the maximum size of a received message, in bytes. Default: 256 MiB, because SwarmKit's managers can send more than 4
-    /// MiB in a session.
-    /// </summary>
-    public int MaxReceiveSize { get; set; } = ReceiveSizeDefault;
 
     /// <summary>Gets or sets the maximum size of a sent message, in bytes. Default: 4 MiB, which is the limit of managers.</summary>
     public int MaxSendSize { get; set; } = Core.SwarmDefaults.MaxMessageSize;
@@ -25,10 +20,10 @@ public sealed class RpcClientOptions
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public void Validate()
     {
-        if (ConnectTimeout <= TimeSpan.Zero || MaxReceiveSize < 1024 || MaxSendSize < 1024)
+        if (ConnectTimeout <= TimeSpan.Zero || MaxSendSize < 1024)
         {
             throw new ArgumentException(
-                $"{nameof(RpcClientOptions)}: {nameof(ConnectTimeout)} must be greater than 0, and the sizes at least 1024.");
+                $"{nameof(RpcClientOptions)}: {nameof(ConnectTimeout)} must be greater than 0, and {nameof(MaxSendSize)} at least 1024.");
         }
     }
 }

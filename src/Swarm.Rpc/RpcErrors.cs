@@ -17,7 +17,7 @@ public static class RpcErrors
     /// The name of the trailer that contains <see cref="SwarmException.Reason"/> and <see cref="SwarmException.Arguments"/>: URL-encoded
     /// texts, separated by commas. SwarmKit's nodes ignore this trailer.
     /// </summary>
-    public const string ReasonTrailer = "swarm-error-reason";
+    internal const string ReasonTrailer = "swarm-error-reason";
 
     // HTTP clients limit the size of all trailers. An error with a longer value is sent without its reason.
     private const int MaxReasonLength = 4096;

@@ -29,7 +29,7 @@ public sealed class RpcTrust
     public ByteString? RootPem => FixedRootPem ?? Current?.RootPem;
 
     /// <summary>Gets whether the server's certificate is validated.</summary>
-    public bool IsVerified => FixedRootPem is not null || Credentials is not null || _client is not null;
+    internal bool IsVerified => FixedRootPem is not null || Credentials is not null || _client is not null;
 
     /// <summary>Gets the credentials that new connections use now. Null if this side has no certificate.</summary>
     internal IPeerCredentials? Current => _client ?? (IPeerCredentials?)Credentials?.Current;

@@ -51,7 +51,7 @@ public sealed class SimulatedCluster
         _supervisor = Loop.AddHost("supervisor").Create("supervisor");
         for (int i = 0; i <= _options.Workers; i++)
         {
-            _nodes.Add(new SimulatedClusterNode($"node-{i + 1}", $"10.0.{i / 250}.{(i % 250) + 1}:4242"));
+            _nodes.Add(new SimulatedClusterNode(i));
         }
     }
 
@@ -106,8 +106,7 @@ public sealed class SimulatedCluster
     /// <returns>The new node.</returns>
     public SimulatedClusterNode AddWorker()
     {
-        int i = _nodes.Count;
-        var node = new SimulatedClusterNode($"node-{i + 1}", $"10.0.{i / 250}.{(i % 250) + 1}:4242");
+        var node = new SimulatedClusterNode(_nodes.Count);
         _nodes.Add(node);
         StartNode(node, join: true);
         return node;
@@ -209,7 +208,6 @@ public sealed class SimulatedCluster
 
     private void StartNode(SimulatedClusterNode node, bool join)
     {
-        node.StartCount++;
         SimulatedHost host = Loop.AddHost(node.Name, join ? _seeds.NextTimeSpan(-_options.MaxClockOffset, _options.MaxClockOffset) : TimeSpan.Zero);
         node.Host = host;
         InMemoryHost rpcHost = _rpcNetwork.AddHost(node.Name, host.Create("network"));

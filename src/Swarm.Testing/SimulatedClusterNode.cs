@@ -9,11 +9,7 @@ namespace Swarm.Testing;
 /// <summary>A node of a <see cref="SimulatedCluster"/>, with the data that survives a crash.</summary>
 public sealed class SimulatedClusterNode
 {
-    internal SimulatedClusterNode(string name, string address)
-    {
-        Name = name;
-        Address = address;
-    }
+    internal SimulatedClusterNode(int index) => (Name, Address) = ($"node-{index + 1}", $"10.0.{index / 250}.{(index % 250) + 1}:4242");
 
     /// <summary>Gets the name of the node.</summary>
     public string Name { get; }
@@ -35,6 +31,4 @@ public sealed class SimulatedClusterNode
     internal InMemoryTaskStateStore Tasks { get; } = new();
 
     internal FaultyProposer? Log { get; set; }
-
-    internal int StartCount { get; set; }
 }

@@ -22,9 +22,6 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
     // A gRPC message starts with a byte for its compression and 4 bytes for its size.
     private const int PrefixSize = 5;
 
-    // The server keeps some memory for each rejected call while its client continues to send.
-    private const int MaxRejectedCalls = 2;
-
     public async Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         PeerIdentity peer = context.Features.GetRequiredFeature<PeerIdentity>();

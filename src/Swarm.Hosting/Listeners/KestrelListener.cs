@@ -1,34 +1,31 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Hosting.Server;
-using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Swarm.Core;
 
 namespace Swarm.Rpc.Server;
 
 /// <summary>
-/// A Kestrel server with one end point. The remote API and the control socket serve the same methods with different permissions. Routes
-/// belong to a complete server, so each of them needs its own server.
+/// Creates a Kestrel server with one end point. The remote API and the control socket serve the same methods with different permissions.
+/// Routes belong to a complete server, so each of them needs its own server.
 /// </summary>
-internal sealed class KestrelListener : IAsyncDisposable
+internal static class KestrelListener
 {
     // The server reads this many bytes of a connection in advance. The default of 1 MiB is too much for callers without a certificate.
     private const int ReadBufferSize = 64 * 1024;
 
-    private readonly WebApplication _app;
+    // Further calls wait on the client.
+    private const int MaxCallsPerConnection = 1000;
 
-    private KestrelListener(WebApplication app) => _app = app;
-
-    public static KestrelListener Build(
+    public static WebApplication Build(
         RpcServerOptions options,
         IReadOnlyList<ServerServiceDefinition> services,
         EndPoint endPoint,
@@ -47,7 +44,12 @@ internal sealed class KestrelListener : IAsyncDisposable
         builder.Services.AddSingleton<ILoggerFactory>(new ServerLoggerFactory(loggers));
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
         builder.Services.Configure<HostOptions>(o => o.ShutdownTimeout = options.StopGracePeriod);
-        builder.Services.AddGrpc(o => Configure(o, options));
+        builder.Services.AddGrpc(static grpc =>
+        {
+            grpc.MaxReceiveMessageSize = SwarmDefaults.MaxMessageSize;
+            grpc.MaxSendMessageSize = RpcClientOptions.MaxReceiveSize;
+            grpc.EnableDetailedErrors = false;
+        });
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
         {
             SetLimits(kestrel, options, hasAnonymousCallers: gate is not null);
@@ -79,27 +81,7 @@ internal sealed class KestrelListener : IAsyncDisposable
             app.MapGrpcService(service);
         }
 
-        return new KestrelListener(app);
-    }
-
-    public Task StartAsync(CancellationToken cancellationToken) => _app.StartAsync(cancellationToken);
-
-    public Task StopAsync(CancellationToken cancellationToken) => _app.StopAsync(cancellationToken);
-
-    public ValueTask DisposeAsync() => _app.DisposeAsync();
-
-    /// <summary>Gets the port of the listener. Use this if the listener selected any free port.</summary>
-    public int Port()
-    {
-        string url = _app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses.First();
-        return new Uri(url).Port;
-    }
-
-    private static void Configure(GrpcServiceOptions grpc, RpcServerOptions options)
-    {
-        grpc.MaxReceiveMessageSize = options.MaxMessageSize;
-        grpc.MaxSendMessageSize = options.MaxSendSize;
-        grpc.EnableDetailedErrors = false;
+        return app;
     }
 
     private static void SetLimits(KestrelServerOptions kestrel, RpcServerOptions options, bool hasAnonymousCallers)
@@ -113,7 +95,7 @@ internal sealed class KestrelListener : IAsyncDisposable
         // RpcServer closes connections that are not yet or never authenticated before they can use up the share of the nodes.
         limits.MaxConcurrentConnections = options.MaxConnections
             + (hasAnonymousCallers ? options.MaxHandshakes + options.AnonymousCallers.MaxConnections : 0);
-        limits.Http2.MaxStreamsPerConnection = options.MaxStreamsPerConnection;
+        limits.Http2.MaxStreamsPerConnection = MaxCallsPerConnection;
 
         // The server buffers this much for each connection before a method reads it. Callers without a certificate can use it up, and the
         // default is 1 MiB.

@@ -7,6 +7,7 @@ using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Grpc.Core;
 using Grpc.Core.Interceptors;
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Hosting;
@@ -41,7 +42,7 @@ public sealed class RpcServer : IAsyncDisposable
     private readonly NodeCredentialsSource _credentials;
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
-    private readonly List<KestrelListener> _listeners = [];
+    private readonly List<WebApplication> _listeners = [];
     private readonly CallerAuthorizer _authorizer;
     private readonly ConnectionQuota _handshakes;
     private readonly HandshakeQueue _handshakeQueue;
@@ -116,9 +117,9 @@ public sealed class RpcServer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _credentials.Replaced -= OnReplaced;
-        KestrelListener[] listeners = [.. _listeners];
+        WebApplication[] listeners = [.. _listeners];
         _listeners.Clear();
-        foreach (KestrelListener listener in listeners)
+        foreach (WebApplication listener in listeners)
         {
             try
             {
@@ -153,7 +154,7 @@ public sealed class RpcServer : IAsyncDisposable
             new CallGate(_authorizer, _options.AnonymousCallers), _loggers);
         _listeners.Add(listener);
         await StartAsync(listener, $"cannot start the remote API on {endPoint}", _options.RemoteAddressSetting, cancellationToken);
-        RemoteEndPoint = new IPEndPoint(endPoint.Address, listener.Port());
+        RemoteEndPoint = new IPEndPoint(endPoint.Address, new Uri(listener.Urls.First()).Port);
         RpcLog.RemoteListens(_logger, _options.RemoteApiName, RemoteEndPoint);
     }
 
@@ -179,7 +180,7 @@ public sealed class RpcServer : IAsyncDisposable
         RpcLog.ControlListens(_logger, path);
     }
 
-    private static async Task StartAsync(KestrelListener listener, string problem, string setting, CancellationToken cancellationToken)
+    private static async Task StartAsync(WebApplication listener, string problem, string setting, CancellationToken cancellationToken)
     {
         try
         {

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Swarm.Core;
 using Swarm.Security;
 
 namespace Swarm.Rpc.Server;
@@ -15,10 +14,10 @@ public sealed class RpcServerOptions : CallerRules
     /// Gets or sets the name of the setting from which <see cref="RemoteAddress"/> comes. Error messages tell the user to change this
     /// setting. Default: <c>RpcServerOptions.RemoteAddress</c>.
     /// </summary>
-    public string RemoteAddressSetting { get; set; } = $"{nameof(RpcServerOptions)}.{nameof(RemoteAddress)}";
+    internal string RemoteAddressSetting { get; set; } = $"{nameof(RpcServerOptions)}.{nameof(RemoteAddress)}";
 
     /// <summary>Gets or sets the name of the remote API in the log. Default: <c>remote API</c>.</summary>
-    public string RemoteApiName { get; set; } = "remote API";
+    internal string RemoteApiName { get; set; } = "remote API";
 
     /// <summary>Gets or sets the services of the remote API. Each method requires a role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; set; } = [];
@@ -30,7 +29,7 @@ public sealed class RpcServerOptions : CallerRules
     /// Gets or sets the name of the setting from which <see cref="ControlSocketPath"/> comes. Error messages tell the user to change this
     /// setting. Default: <c>RpcServerOptions.ControlSocketPath</c>.
     /// </summary>
-    public string ControlSocketPathSetting { get; set; } = $"{nameof(RpcServerOptions)}.{nameof(ControlSocketPath)}";
+    internal string ControlSocketPathSetting { get; set; } = $"{nameof(RpcServerOptions)}.{nameof(ControlSocketPath)}";
 
     /// <summary>
     /// Gets or sets the services of the control socket. A user who can open the socket (mode 0600) can call all their methods.
@@ -39,15 +38,6 @@ public sealed class RpcServerOptions : CallerRules
 
     /// <summary>Gets or sets the clock that is used to validate certificates. Default: the system clock.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
-
-    /// <summary>Gets or sets the maximum size of a received message, in bytes. Default: 4 MiB, as in SwarmKit.</summary>
-    public int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;
-
-    /// <summary>
-    /// Gets or sets the maximum size of a sent message, in bytes. Default: 256 MiB. Agents accept more than 4 MiB on their session streams,
-    /// and the first message of assignments can be larger than that.
-    /// </summary>
-    public int MaxSendSize { get; set; } = RpcClientOptions.ReceiveSizeDefault;
 
     /// <summary>
     /// Gets or sets the maximum number of connections of one listener. On the remote API, only connections of nodes count. Default: 16,384.
@@ -62,11 +52,6 @@ public sealed class RpcServerOptions : CallerRules
 
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
     public AnonymousCallerLimits AnonymousCallers { get; set; } = new();
-
-    /// <summary>
-    /// Gets or sets the maximum number of open calls on one connection. Further calls wait on the client. Default: 1,000.
-    /// </summary>
-    public int MaxStreamsPerConnection { get; set; } = 1000;
 
     /// <summary>Gets or sets the time limit for a TLS handshake. Default: 10 s.</summary>
     public TimeSpan HandshakeTimeout { get; set; } = TimeSpan.FromSeconds(10);
@@ -83,10 +68,9 @@ public sealed class RpcServerOptions : CallerRules
             throw new ArgumentException($"{nameof(RpcServerOptions)}: set {nameof(RemoteAddress)}, {nameof(ControlSocketPath)} or both.");
         }
 
-        if (MaxMessageSize < 1024 || MaxSendSize < 1024 || MaxConnections < 1 || MaxHandshakes < 1 || MaxStreamsPerConnection < 1)
+        if (MaxConnections < 1 || MaxHandshakes < 1)
         {
-            throw new ArgumentException(
-                $"{nameof(RpcServerOptions)}: the sizes must be at least 1024, the other limits at least 1.");
+            throw new ArgumentException($"{nameof(RpcServerOptions)}: the limits must be at least 1.");
         }
 
         ArgumentNullException.ThrowIfNull(AnonymousCallers);

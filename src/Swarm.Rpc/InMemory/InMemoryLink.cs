@@ -13,6 +13,10 @@ namespace Swarm.Rpc.InMemory;
 internal sealed class InMemoryLink
 #pragma warning restore CA1001
 {
+    // A real network detects a loss with keep-alive messages.
+    private static readonly TimeSpan LossTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+
     private readonly Lock _gate = new();
     private readonly InMemoryNetwork _network;
     private readonly TransmissionQueue _toServer;
@@ -61,7 +65,7 @@ internal sealed class InMemoryLink
         var server = listener?.End ?? new LinkEnd(colon > 0 ? address[..colon] : address, client.Mailbox);
         var link = new InMemoryLink(network, client, server, listener);
         link._connectTimer = client.Mailbox.Time.CreateTimer(
-            _ => link.ConnectTimedOut(address), null, network.Options.ConnectTimeout, Timeout.InfiniteTimeSpan);
+            _ => link.ConnectTimedOut(address), null, ConnectTimeout, Timeout.InfiniteTimeSpan);
         link._clientCredentials = trust.Current;
         ByteString? certificate = link._clientCredentials?.Pair.CertificatePem;
         link.Send(toServer: true, certificate?.Length ?? 0, () => link.Accept(certificate, trust, address, serverName));
@@ -289,7 +293,7 @@ internal sealed class InMemoryLink
             if (_broken is null)
             {
                 _lossTimer ??= Client.Mailbox.Time.CreateTimer(
-                    _ => Break(CreateBrokenError()), null, _network.Options.LossTimeout, Timeout.InfiniteTimeSpan);
+                    _ => Break(CreateBrokenError()), null, LossTimeout, Timeout.InfiniteTimeSpan);
             }
         }
     }

@@ -62,7 +62,7 @@ public sealed class InMemoryNetwork
     /// <param name="host">The name of the host.</param>
     /// <param name="silently">
     /// False if only the process crashes: the other hosts notice immediately. True if the machine crashes: the other hosts notice after
-    /// <see cref="InMemoryNetworkOptions.LossTimeout"/>.
+    /// 20 s.
     /// </param>
     public void Crash(string host, bool silently = false)
     {

@@ -16,20 +16,11 @@ public sealed class InMemoryNetworkOptions
     /// </summary>
     public ICertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
-    /// <summary>
-    /// Gets or sets the time from the first loss on a connection until the connection breaks. A real network detects the loss with
-    /// keep-alive messages. Default: 20 s.
-    /// </summary>
-    public TimeSpan LossTimeout { get; set; } = TimeSpan.FromSeconds(20);
-
-    /// <summary>Gets or sets the time limit for connecting. Default: 10 s.</summary>
-    public TimeSpan ConnectTimeout { get; set; } = TimeSpan.FromSeconds(10);
-
     /// <summary>Gets or sets the maximum size of a message to a server, in bytes. Default: 4 MiB.</summary>
     public int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;
 
     /// <summary>Gets or sets the maximum size of a message from a server, in bytes. Default: 256 MiB, as on a real network.</summary>
-    public int MaxResponseSize { get; set; } = RpcClientOptions.ReceiveSizeDefault;
+    public int MaxResponseSize { get; set; } = RpcClientOptions.MaxReceiveSize;
 
     /// <summary>
     /// Gets or sets how many messages of one stream can wait for their reader. If this limit is reached, the writer waits. Default: 32.
@@ -45,11 +36,10 @@ public sealed class InMemoryNetworkOptions
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public void Validate()
     {
-        if (LossTimeout <= TimeSpan.Zero || ConnectTimeout <= TimeSpan.Zero || MaxMessageSize < 1024 || MaxResponseSize < 1024 || WindowMessages < 1
-            || MaxCallsPerConnection < 1)
+        if (MaxMessageSize < 1024 || MaxResponseSize < 1024 || WindowMessages < 1 || MaxCallsPerConnection < 1)
         {
-            throw new ArgumentException($"{nameof(InMemoryNetworkOptions)}: times must be greater than 0, "
-                + $"{nameof(MaxMessageSize)} and {nameof(MaxResponseSize)} at least 1024, the other limits at least 1.");
+            throw new ArgumentException($"{nameof(InMemoryNetworkOptions)}: "
+                + $"{nameof(MaxMessageSize)} and {nameof(MaxResponseSize)} must be at least 1024, the other limits at least 1.");
         }
     }
 }

@@ -9,7 +9,7 @@ public enum LinkAction
 
     /// <summary>
     /// The transmission is lost. As on a real stream, all later transmissions in the same direction of the connection are lost too. After
-    /// <see cref="InMemoryNetworkOptions.LossTimeout"/>, the connection breaks on both sides.
+    /// 20 s, the connection breaks on both sides.
     /// </summary>
     Drop,
 

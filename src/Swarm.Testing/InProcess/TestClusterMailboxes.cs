@@ -71,32 +71,50 @@ internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
         }
     }
 
-    private sealed class Counted(TestClusterMailboxes all, ThreadPoolMailbox inner) : Mailbox
+    private sealed class Counted(TestClusterMailboxes all, Mailbox inner) : WrappingMailbox(inner)
     {
-        public override string Name => inner.Name;
-
-        public override TimeProvider Time => inner.Time;
-
         public override void Post(SendOrPostCallback d, object? state)
         {
             all.AddWork(Name);
-            inner.Post(
-                _ =>
-                {
-                    // Continuations must run in this mailbox, because the inner mailbox does not count them.
-                    SynchronizationContext? outer = Current;
-                    SetSynchronizationContext(this);
-                    try
-                    {
-                        d(state);
-                    }
-                    finally
-                    {
-                        SetSynchronizationContext(outer);
-                        all.RemoveWork(Name);
-                    }
-                },
-                null);
+            base.Post(d, state);
+        }
+
+        protected override void EndWork() => all.RemoveWork(Name);
+    }
+}
+
+/// <summary>Runs its work in another mailbox, and notices the start and the end of each work item.</summary>
+internal abstract class WrappingMailbox(Mailbox inner) : Mailbox
+{
+    public override string Name => inner.Name;
+
+    public override TimeProvider Time => inner.Time;
+
+    public override void Post(SendOrPostCallback d, object? state) => inner.Post(_ => Run(d, state), null);
+
+    /// <summary>Returns false if the work item must not run.</summary>
+    protected virtual bool TryStartWork() => true;
+
+    protected abstract void EndWork();
+
+    private void Run(SendOrPostCallback d, object? state)
+    {
+        if (!TryStartWork())
+        {
+            return;
+        }
+
+        // Continuations must also pass through this mailbox.
+        SynchronizationContext? outer = Current;
+        SetSynchronizationContext(this);
+        try
+        {
+            d(state);
+        }
+        finally
+        {
+            SetSynchronizationContext(outer);
+            EndWork();
         }
     }
 }

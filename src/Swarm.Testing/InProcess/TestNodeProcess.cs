@@ -53,33 +53,10 @@ internal sealed class TestNodeProcess(string node, TestClusterMailboxes mailboxe
         }
     }
 
-    private sealed class ProcessMailbox(TestNodeProcess process, Mailbox inner) : Mailbox
+    private sealed class ProcessMailbox(TestNodeProcess process, Mailbox inner) : WrappingMailbox(inner)
     {
-        public override string Name => inner.Name;
+        protected override bool TryStartWork() => process.TryStartWork();
 
-        public override TimeProvider Time => inner.Time;
-
-        public override void Post(SendOrPostCallback d, object? state) => inner.Post(_ => Run(d, state), null);
-
-        private void Run(SendOrPostCallback d, object? state)
-        {
-            if (!process.TryStartWork())
-            {
-                return;
-            }
-
-            // Continuations must run in this mailbox, because the inner mailbox does not know whether the process was killed.
-            SynchronizationContext? outer = Current;
-            SetSynchronizationContext(this);
-            try
-            {
-                d(state);
-            }
-            finally
-            {
-                SetSynchronizationContext(outer);
-                process.EndWork();
-            }
-        }
+        protected override void EndWork() => process.EndWork();
     }
 }

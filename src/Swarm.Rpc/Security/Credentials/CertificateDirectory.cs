@@ -17,7 +17,7 @@ public sealed class CertificateDirectory
     public const string RootFile = "swarm-root-ca.crt";
 
     /// <summary>The file name of the root key. Only managers have this file.</summary>
-    public const string RootKeyFile = "swarm-root-ca.key";
+    internal const string RootKeyFile = "swarm-root-ca.key";
 
     /// <summary>The file name of the node certificate.</summary>
     public const string CertificateFile = "swarm-node.crt";

@@ -12,7 +12,7 @@ namespace Swarm.Security;
 public sealed class ClusterCa
 {
     /// <summary>The time by which the validity of a certificate starts in the past: 1 h. It allows clocks to differ.</summary>
-    public static readonly TimeSpan Backdate = TimeSpan.FromHours(1);
+    internal static readonly TimeSpan Backdate = TimeSpan.FromHours(1);
 
     private readonly ICertificateIssuer _issuer;
     private readonly CertificateKeyPair _root;
