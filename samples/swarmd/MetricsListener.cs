@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using System.Net.Sockets;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using OpenTelemetry.Metrics;
 using Swarm.Core;
@@ -34,18 +33,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
 
     public async Task StartAsync(CancellationToken cancellationToken)
     {
-        try
-        {
-            await _app.StartAsync(cancellationToken);
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"cannot serve metrics at {_address}: {e.Message.TrimEnd('.')}. Set another address with --listen-metrics IP:PORT.",
-                e);
-        }
-
+        await WebListener.ListenAsync(_app, $"metrics at {_address}", "--listen-metrics IP:PORT", cancellationToken);
         _logger.LogInformation("metrics are at {Address}/metrics", _app.Urls.First());
     }
 
@@ -55,9 +43,7 @@ internal sealed class MetricsListener : IHostedService, IAsyncDisposable
 
     private static WebApplication Build(IPEndPoint address, HealthCheckService health)
     {
-        // An empty builder reads no configuration from the environment or from files.
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
+        WebApplicationBuilder builder = WebListener.CreateBuilder();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(address));
         builder.Services.AddOpenTelemetry().WithMetrics(static metrics =>
         {

@@ -11,18 +11,14 @@ namespace Swarmd.DockerApi;
 /// Serves Docker's Engine API. It listens before the node starts, so that an address in use does not leave a new cluster. Requests wait
 /// until the node has started.
 /// </summary>
-internal sealed class DockerApiListener : IHostedLifecycleService, IAsyncDisposable
+internal sealed class DockerApiListener : WebListener, IAsyncDisposable
 {
     // Docker's engine responds after the same time if it cannot connect to its cluster.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(20);
 
-    // Some requests only end with their client.
-    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
-
     private readonly DockerApiSettings _settings;
     private readonly ILogger _logger;
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly WebApplication _app;
 
     /// <summary>Creates the web server.</summary>
     /// <param name="settings">The addresses.</param>
@@ -33,25 +29,16 @@ internal sealed class DockerApiListener : IHostedLifecycleService, IAsyncDisposa
         DockerApiSettings settings, ILoggerFactory loggers, Action<IServiceCollection> addServices, Action<WebApplication> map)
     {
         (_settings, _logger) = (settings, loggers.CreateLogger<DockerApiListener>());
-        _app = Build(settings, loggers, addServices, _started.Task);
-        map(_app);
+        App = Build(settings, loggers, addServices, _started.Task);
+        map(App);
     }
 
-    public async Task StartingAsync(CancellationToken cancellationToken)
+    protected override WebApplication App { get; }
+
+    public override async Task StartingAsync(CancellationToken cancellationToken)
     {
         string addresses = string.Join(", ", _settings.Addresses);
-        try
-        {
-            await _app.StartAsync(cancellationToken);
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"cannot serve the docker command at {addresses}: {e.Message.TrimEnd('.')}. Set another address with --docker-api.",
-                e);
-        }
-
+        await ListenAsync(App, $"the docker command at {addresses}", "--docker-api", cancellationToken);
         _logger.LogInformation("the docker command can use this node at {Addresses}", addresses);
         if (_settings.Certificates is null && _settings.Addresses.OfType<IPEndPoint>().FirstOrDefault() is { } open)
         {
@@ -59,40 +46,18 @@ internal sealed class DockerApiListener : IHostedLifecycleService, IAsyncDisposa
         }
     }
 
-    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StartedAsync(CancellationToken cancellationToken)
+    public override Task StartedAsync(CancellationToken cancellationToken)
     {
         _started.TrySetResult();
         return Task.CompletedTask;
     }
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public async Task StopAsync(CancellationToken cancellationToken)
-    {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        limit.CancelAfter(StopTimeout);
-        try
-        {
-            await _app.StopAsync(limit.Token);
-        }
-        catch (OperationCanceledException)
-        {
-            // The remaining streams were ended.
-        }
-    }
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public ValueTask DisposeAsync() => _app.DisposeAsync();
+    public ValueTask DisposeAsync() => App.DisposeAsync();
 
     private static WebApplication Build(
         DockerApiSettings settings, ILoggerFactory loggers, Action<IServiceCollection> addServices, Task started)
     {
-        // An empty builder reads no configuration from the environment or from files.
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
+        WebApplicationBuilder builder = CreateBuilder();
         builder.Services.AddSingleton(loggers);
         builder.Services.AddRouting();
         builder.Services.Configure<DockerEngineApiOptions>(api => (api.Engine, api.SocketGroup) = (settings.Engine, settings.Group));
