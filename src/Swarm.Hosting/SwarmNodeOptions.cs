@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Security;
@@ -9,7 +10,7 @@ namespace Swarm.Hosting;
 
 /// <summary>Options for a <see cref="SwarmNode"/>. They are validated when the node starts. Do not change them after that.</summary>
 /// <remarks>
-/// With <c>AddSwarmNode</c>, the start of the host throws an <see cref="Microsoft.Extensions.Options.OptionsValidationException"/> if an
+/// With <c>AddSwarmNode</c>, the start of the host throws an <see cref="OptionsValidationException"/> if an
 /// option is not valid. Without it, <see cref="Validate"/> and the node throw a <see cref="SwarmException"/> with the same message.
 /// </remarks>
 public sealed class SwarmNodeOptions
@@ -17,10 +18,10 @@ public sealed class SwarmNodeOptions
     /// <summary>
     /// The maximum length of a unix socket path on Linux in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
     /// </summary>
-    public const int MaxSocketPath = 107;
+    public const int MaxSocketPath = Rpc.RpcAddress.MaxSocketPath;
 
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
-    public const int MaxManagers = 64;
+    internal const int MaxManagers = 64;
 
     /// <summary>
     /// Gets or sets the directory in which the node stores its certificate and tasks. It is created if it does not exist. Other users
@@ -287,6 +288,23 @@ public sealed class SwarmNodeOptions
         if (!holds)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, message);
+        }
+    }
+}
+
+/// <summary>Validates the options when the host starts, and not only at their first use.</summary>
+internal sealed class SwarmNodeOptionsValidator : IValidateOptions<SwarmNodeOptions>
+{
+    public ValidateOptionsResult Validate(string? name, SwarmNodeOptions options)
+    {
+        try
+        {
+            options.Validate();
+            return ValidateOptionsResult.Success;
+        }
+        catch (SwarmException e)
+        {
+            return ValidateOptionsResult.Fail(e.Message);
         }
     }
 }

@@ -17,7 +17,7 @@ public static class RpcErrors
     /// The name of the trailer that contains <see cref="SwarmException.Reason"/> and <see cref="SwarmException.Arguments"/>: URL-encoded
     /// texts, separated by commas. SwarmKit's nodes ignore this trailer.
     /// </summary>
-    public const string ReasonTrailer = "swarm-error-reason";
+    internal const string ReasonTrailer = "swarm-error-reason";
 
     // HTTP clients limit the size of all trailers. An error with a longer value is sent without its reason.
     private const int MaxReasonLength = 4096;
@@ -188,4 +188,15 @@ public static class RpcErrors
                 + "Your change may already be applied. Check before you try again."
             : $"the connection broke: {cause.Message.ReplaceLineEndings(" ")}";
     }
+}
+
+/// <summary>
+/// Marks an error as "there was no connection", so the call was not sent. This exception is the inner exception of the error that contains
+/// the reason.
+/// </summary>
+#pragma warning disable CA1032, CA1064 // This exception is never thrown. It is only an inner exception.
+internal sealed class NotConnectedException(Exception? cause) : Exception(cause?.Message, cause)
+#pragma warning restore CA1032, CA1064
+{
+    public static SwarmException Mark(SwarmException error) => new(error.Code, error.Message, new NotConnectedException(error));
 }

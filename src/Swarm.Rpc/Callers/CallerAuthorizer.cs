@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Security;
+
+namespace Swarm.Rpc;
+
+/// <summary>Identifies callers and decides which methods they may call. Thread-safe.</summary>
+internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource credentials, TimeProvider time)
+{
+    private const string Revoked =
+        "this client was revoked. Request a new client file from an administrator of the cluster";
+
+    /// <summary>Identifies the peer of a connection. A peer whose certificate is not accepted has no role.</summary>
+    public CallerRole GetRole(PeerIdentity peer) => Identify(peer, credentials.Current, out _).Role;
+
+    /// <summary>
+    /// Checks whether the peer of a connection may call a method. This needs only the path of the request, so a server can reject the call
+    /// before it reads the body.
+    /// </summary>
+    /// <returns>The reason why the call is rejected. Null if it can be allowed.</returns>
+    public Status? CheckPeer(PeerIdentity peer, string method, out CallerRole role)
+    {
+        // A manager can forward the call of another node. AuthorizeCall then checks the original caller. For an unknown method, gRPC
+        // responds with Unimplemented. Newer nodes use this to find out what a manager supports.
+        AllowedCallers allowed = rules.Roles(method);
+        CallerIdentity caller = Identify(ForMethod(peer, allowed), credentials.Current, out string problem);
+        role = caller.Role;
+        try
+        {
+            return role == CallerRole.Manager || allowed == AllowedCallers.None || IsAllowed(GetEffectiveRole(role, allowed), allowed)
+                ? null
+                : Explain(role, allowed, method, problem);
+        }
+        catch (SwarmException e)
+        {
+            // The role of workers is not known yet.
+            return RpcErrors.ToRpcException(e).Status;
+        }
+    }
+
+    /// <summary>Identifies the caller of a method. For a forwarded call, this is the original caller.</summary>
+    /// <exception cref="RpcException">PermissionDenied: the caller may not call the method.</exception>
+    public CallerIdentity AuthorizeCall(PeerIdentity peer, string method, Metadata headers)
+    {
+        NodeCredentials? own = credentials.Current;
+        if (peer.IsLocal)
+        {
+            // File permissions protect the socket, so a process that can open it has the identity of this node.
+            return new CallerIdentity(
+                own is { Role: NodeRole.Worker } ? CallerRole.Worker : CallerRole.Manager,
+                own?.NodeId ?? "",
+                own?.Organization ?? "",
+                IsLocal: true)
+            {
+                CertificateDigest = own?.Digest ?? "",
+            };
+        }
+
+        AllowedCallers allowed = rules.Roles(method);
+        CallerIdentity caller = Identify(ForMethod(peer, allowed), own, out string problem);
+        if (caller.Role == CallerRole.Manager && GetExpiry(peer).Length == 0
+            && ForwardedIdentity.TryRead(headers, out ForwardedIdentity origin))
+        {
+            var first = new PeerIdentity(origin.Subject, DateTimeOffset.MaxValue, origin.RemoteAddress)
+            {
+                CertificateDigest = origin.CertificateDigest,
+            };
+            caller = Identify(first, own, out problem) with { ForwardedBy = caller.NodeId };
+        }
+
+        CallerRole role = GetEffectiveRole(caller.Role, allowed);
+        return IsAllowed(role, allowed)
+            ? caller with { Role = role }
+            : throw new RpcException(Explain(caller.Role, allowed, method, problem));
+    }
+
+    /// <summary>Checks whether a client may still receive messages of an open call.</summary>
+    /// <param name="client">The client, from <see cref="AuthorizeCall"/>.</param>
+    /// <param name="peer">The peer of the connection. For a forwarded call, this is the manager that forwards it.</param>
+    /// <exception cref="RpcException">
+    /// PermissionDenied: the client was revoked, its certificate has expired, or the cluster no longer allows clients on workers.
+    /// Unavailable: clients on workers may now only read. A new call has the new role.
+    /// </exception>
+    public void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
+    {
+        bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker;
+        CallerRole role = isWorker ? rules.WorkerClientRole() : client.Role;
+        string problem = GetBlock(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
+        if (problem.Length == 0)
+        {
+            problem = role == CallerRole.None ? "the cluster no longer allows this on workers"
+                : client.ForwardedBy.Length == 0 ? GetExpiry(peer)
+                : "";
+        }
+
+        if (problem.Length > 0)
+        {
+            throw new RpcException(Reject(problem));
+        }
+
+        if (role == CallerRole.ReadOnlyClient && client.Role == CallerRole.Client)
+        {
+            // The messages of this call can contain data that the client may no longer read.
+            throw RpcErrors.ToRpcException(new SwarmException(
+                SwarmErrorCode.Unavailable, "the cluster changed the permissions of workers. Start the call again"));
+        }
+    }
+
+    private static Status Reject(string reason) => new(StatusCode.PermissionDenied, $"Permission denied: {reason}");
+
+    private string GetBlock(string id, CallerRole role) => !rules.IsBlacklisted(id) ? ""
+        : role.IsClient() ? Revoked
+        : $"node {id} was removed from the cluster";
+
+    private string GetExpiry(PeerIdentity peer) =>
+        peer.NotAfter < time.GetUtcNow() ? $"the caller's certificate expired at {peer.NotAfter:u}" : "";
+
+    // A node that was off until its certificate expired can renew it. These methods are also open to callers without a certificate. All
+    // other methods reject an expired certificate.
+    private static PeerIdentity ForMethod(PeerIdentity peer, AllowedCallers allowed) =>
+        peer.IsLastCertificate && allowed.HasFlag(AllowedCallers.Anyone) ? peer with { NotAfter = DateTimeOffset.MaxValue } : peer;
+
+    // A caller whose certificate is not accepted is treated as a caller without a certificate. Such a caller may still join.
+    private CallerIdentity Identify(PeerIdentity peer, NodeCredentials? own, out string problem)
+    {
+        CertificateSubject? subject = peer.Subject;
+        CallerRole role = CallerRoles.Parse(subject?.OrganizationalUnit ?? "");
+        problem = subject is null ? "the caller has no certificate"
+            : own is null || subject.Organization != own.Organization ? $"remote certificate not part of organization: {own?.Organization}"
+            : role == CallerRole.None ? "the caller's certificate has no role"
+            : subject.CommonName.Length == 0 ? "the caller's certificate has no id"
+            : GetExpiry(peer) is { Length: > 0 } expired ? expired
+            : GetBlock(subject.CommonName, role);
+        CallerIdentity caller = problem.Length > 0
+            ? CallerIdentity.Anonymous
+            : new CallerIdentity(role, subject!.CommonName, subject.Organization) { CertificateDigest = peer.CertificateDigest };
+        return caller with { RemoteAddress = peer.RemoteAddress };
+    }
+
+    // A program on a worker has the certificate of its node. It can be a client if the cluster allows it.
+    private CallerRole GetEffectiveRole(CallerRole role, AllowedCallers allowed) =>
+        role == CallerRole.Worker && !IsAllowed(role, allowed)
+            && allowed.HasFlag(AllowedCallers.Client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)
+            && rules.WorkerClientRole() is not CallerRole.None and var client
+            ? client
+            : role;
+
+    private static Status Explain(CallerRole role, AllowedCallers allowed, string method, string problem) => problem == Revoked
+        ? Reject(Revoked)
+        : Reject($"{method} is for {Describe(allowed)}; {(problem.Length > 0 ? problem : $"the caller is {Describe(role, allowed)}")}");
+
+    private static bool IsAllowed(CallerRole role, AllowedCallers allowed) => role switch
+    {
+        CallerRole.Client => allowed.HasFlag(AllowedCallers.Client),
+        CallerRole.ReadOnlyClient => allowed.HasFlag(AllowedCallers.ReadOnlyClient),
+        _ when allowed.HasFlag(AllowedCallers.Anyone) => true,
+        CallerRole.Manager => allowed.HasFlag(AllowedCallers.Manager),
+        CallerRole.Worker => allowed.HasFlag(AllowedCallers.Worker),
+        _ => false,
+    };
+
+    private static string Describe(AllowedCallers allowed) => (allowed & ~AllowedCallers.ExceptWorkers) switch
+    {
+        AllowedCallers.None => "nobody",
+        AllowedCallers.Manager => "managers",
+        AllowedCallers.Worker => "workers",
+        AllowedCallers.Manager | AllowedCallers.Client => "managers, and clients that may write",
+        AllowedCallers.Manager | AllowedCallers.Client | AllowedCallers.ReadOnlyClient => "managers and clients",
+        _ => "nodes of the cluster",
+    };
+
+    private static string Describe(CallerRole role, AllowedCallers allowed) => role switch
+    {
+        CallerRole.ReadOnlyClient => "a client that may only read",
+        CallerRole.Worker when allowed.HasFlag(AllowedCallers.ExceptWorkers) => "a worker. A program on a worker needs a client file for "
+            + "this. To create it, run on a manager: swarmctl client create",
+        CallerRole.Worker when allowed.HasFlag(AllowedCallers.Client) => "a worker. To allow this, run on a manager: "
+            + $"swarmctl cluster update default --worker-clients {(allowed.HasFlag(AllowedCallers.ReadOnlyClient) ? "read-only" : "full")}",
+        _ => $"a {role.ToString().ToLowerInvariant()}",
+    };
+}
+
+/// <summary>Converts the roles of callers from and to the organizational units of certificates.</summary>
+internal static class CallerRoles
+{
+    /// <summary>Gets the role of an organizational unit. None if it names no role.</summary>
+    public static CallerRole Parse(string organizationalUnit) => organizationalUnit switch
+    {
+        SwarmRoleNames.Manager => CallerRole.Manager,
+        SwarmRoleNames.Worker => CallerRole.Worker,
+        SwarmRoleNames.Client => CallerRole.Client,
+        SwarmRoleNames.ReadOnlyClient => CallerRole.ReadOnlyClient,
+        _ => CallerRole.None,
+    };
+
+    /// <summary>Gets the organizational unit of a role. Empty for None.</summary>
+    public static string ToOrganizationalUnit(this CallerRole role) => role switch
+    {
+        CallerRole.Manager => SwarmRoleNames.Manager,
+        CallerRole.Worker => SwarmRoleNames.Worker,
+        CallerRole.Client => SwarmRoleNames.Client,
+        CallerRole.ReadOnlyClient => SwarmRoleNames.ReadOnlyClient,
+        _ => "",
+    };
+
+    /// <summary>Gets whether the caller is a client, and not a node.</summary>
+    public static bool IsClient(this CallerRole role) => role is CallerRole.Client or CallerRole.ReadOnlyClient;
+}

@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Core;
+
+namespace Swarm.Rpc;
+
+/// <summary>
+/// Server interceptor that converts exceptions of a service into gRPC statuses. Unexpected exceptions become Internal: their details are
+/// logged, but not sent to the caller.
+/// </summary>
+/// <param name="logger">Receives the details of unexpected exceptions.</param>
+internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Interceptor
+{
+    private readonly ILogger _logger = logger ?? NullLogger.Instance;
+
+    /// <inheritdoc/>
+    public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
+        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+    {
+        try
+        {
+            return await continuation(request, context);
+        }
+        catch (Exception e) when (e is not RpcException)
+        {
+            throw Map(e, context);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
+        IAsyncStreamReader<TRequest> requestStream,
+        ServerCallContext context,
+        ClientStreamingServerMethod<TRequest, TResponse> continuation)
+    {
+        var requests = RequestStream<TRequest>.Create(requestStream);
+        try
+        {
+            return await continuation(requests ?? requestStream, context);
+        }
+        catch (Exception e) when (e is not RpcException)
+        {
+            throw Map(e, context);
+        }
+        finally
+        {
+            await (requests?.EndAsync() ?? Task.CompletedTask);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override async Task ServerStreamingServerHandler<TRequest, TResponse>(
+        TRequest request,
+        IServerStreamWriter<TResponse> responseStream,
+        ServerCallContext context,
+        ServerStreamingServerMethod<TRequest, TResponse> continuation)
+    {
+        try
+        {
+            await continuation(request, responseStream, context);
+        }
+        catch (Exception e) when (e is not RpcException)
+        {
+            throw Map(e, context);
+        }
+    }
+
+    /// <inheritdoc/>
+    public override async Task DuplexStreamingServerHandler<TRequest, TResponse>(
+        IAsyncStreamReader<TRequest> requestStream,
+        IServerStreamWriter<TResponse> responseStream,
+        ServerCallContext context,
+        DuplexStreamingServerMethod<TRequest, TResponse> continuation)
+    {
+        var requests = RequestStream<TRequest>.Create(requestStream);
+
+        // Services of other calls write only in the method itself.
+        ResponseStream<TResponse>? responses = requests is null ? null : new ResponseStream<TResponse>(responseStream);
+        try
+        {
+            await continuation(requests ?? requestStream, responses ?? responseStream, context);
+        }
+        catch (Exception e) when (e is not RpcException)
+        {
+            throw Map(e, context);
+        }
+        finally
+        {
+            await (requests?.EndAsync() ?? Task.CompletedTask);
+            await (responses?.EndAsync() ?? Task.CompletedTask);
+        }
+    }
+
+    private RpcException Map(Exception error, ServerCallContext context)
+    {
+        if (error is SwarmException known)
+        {
+            return RpcErrors.ToRpcException(known);
+        }
+
+        if (context.CancellationToken.IsCancellationRequested)
+        {
+            // The caller has disconnected. Exceptions that the service throws after that are not relevant.
+            return new RpcException(new Status(StatusCode.Cancelled, "the call was cancelled"));
+        }
+
+        if (error is OperationCanceledException)
+        {
+            return RpcErrors.ToRpcException(
+                new SwarmException(SwarmErrorCode.Unavailable, "the node is stopping or changing its role. Try again."));
+        }
+
+        RpcLog.CallFailed(_logger, context.Method, error);
+        return RpcErrors.ToRpcException(
+            new SwarmException(SwarmErrorCode.Internal, "internal error. For details, see the log of the node that processed the call."));
+    }
+}
