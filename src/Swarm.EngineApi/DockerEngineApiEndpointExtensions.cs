@@ -19,7 +19,7 @@ public static class DockerEngineApiEndpointExtensions
     public static IEndpointConventionBuilder MapDockerEngineApi(this IEndpointRouteBuilder endpoints)
     {
         ArgumentNullException.ThrowIfNull(endpoints);
-        if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(NodeAccess)) == false)
+        if (endpoints.ServiceProvider.GetService<IServiceProviderIsService>()?.IsService(typeof(ClusterAccess)) == false)
         {
             throw new InvalidOperationException("The services of the API are missing. First call services.AddDockerEngineApi().");
         }

@@ -4,10 +4,10 @@ using Microsoft.Extensions.Options;
 using Swarm.Client;
 using Swarm.EngineApi;
 using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Nodes;
-using Swarm.EngineApi.Streams;
 using Swarm.Runtime.Docker;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -26,13 +26,13 @@ public static class DockerEngineApiServiceCollectionExtensions
     public static IServiceCollection AddDockerEngineApi(this IServiceCollection services, Action<DockerEngineApiOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(services);
-        if (services.All(static s => s.ServiceType != typeof(NodeAccess)))
+        if (services.All(static s => s.ServiceType != typeof(ClusterAccess)))
         {
             services.AddApiServer();
             services.AddOptions<DockerEngineApiOptions>().Validate(
                 static o => o.Engine is null || DockerEngineConnector.IsSupported(o.Engine),
                 "DockerEngineApiOptions.Engine must be unix:///path, tcp://host:port, http://host:port or https://host:port");
-            services.AddSingleton<NodeAccess>();
+            services.AddSingleton<ClusterAccess>();
             services.AddSingleton<ClusterMembership>();
             services.AddSingleton<NodeList>();
             services.AddSingleton<ReadNodeSpecs>();

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Clusters;
-using Swarm.EngineApi.Configs;
+using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Images;
+using Swarm.EngineApi.Logs;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Nodes;
 using Swarm.EngineApi.Secrets;
 using Swarm.EngineApi.Services;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tasks;
 using Swarm.EngineApi.Volumes;
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests;

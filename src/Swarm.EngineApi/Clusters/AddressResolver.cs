@@ -4,7 +4,7 @@ using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
+using Swarm.EngineApi.Networks;
 
 namespace Swarm.EngineApi.Clusters;
 

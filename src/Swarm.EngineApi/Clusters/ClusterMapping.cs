@@ -4,10 +4,11 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Swarm.Security;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Clusters;
 
 /// <summary>Converts the cluster object and its settings between the control API and the Engine API.</summary>
 internal static class ClusterMapping

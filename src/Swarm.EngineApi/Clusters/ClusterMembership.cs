@@ -6,8 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Security;
@@ -22,7 +20,7 @@ namespace Swarm.EngineApi.Clusters;
 /// <param name="access">The node.</param>
 /// <param name="options">The options of the API.</param>
 /// <param name="logger">Receives errors that no client receives.</param>
-internal sealed class ClusterMembership(NodeAccess access, IOptions<DockerEngineApiOptions> options, ILogger<ClusterMembership> logger)
+internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEngineApiOptions> options, ILogger<ClusterMembership> logger)
     : IDisposable
 {
     public const string AlreadyInSwarm =

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Clusters;
 
 /// <summary>A request to create a cluster.</summary>
 internal sealed record DockerInitRequest

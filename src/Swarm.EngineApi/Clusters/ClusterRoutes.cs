@@ -2,8 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Standalone.Systems;
 using Swarm.Security;
 
 namespace Swarm.EngineApi.Clusters;

@@ -4,8 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Networks;
 using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Clusters;

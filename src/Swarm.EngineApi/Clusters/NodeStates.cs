@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Hosting;
 
-namespace Swarm.EngineApi;
+namespace Swarm.EngineApi.Clusters;
 
 /// <summary>Describes the state of the node in Docker's words.</summary>
 internal static class NodeStates

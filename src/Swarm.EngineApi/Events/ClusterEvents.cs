@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Hosting;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Systems;
 using Swarm.Manager;
 using Swarm.Store;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>
 /// The events of the cluster while this node is a manager. Keeps the last events, because clients can request events from before their
@@ -12,7 +13,7 @@ namespace Swarm.EngineApi.Streams;
 /// </summary>
 /// <param name="node">The node.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ClusterEvents(NodeAccess node, TimeProvider time) : BackgroundService
+internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : BackgroundService
 {
     /// <summary>The number of events in the history, as in Docker.</summary>
     public const int MaxHistory = 256;
@@ -94,7 +95,7 @@ internal sealed class ClusterEvents(NodeAccess node, TimeProvider time) : Backgr
             SwarmManager? manager = node.Node.Manager;
             if (manager is not null && manager != _manager)
             {
-                FeedReader feed = manager.Writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, EventDescriber.Kinds);
+                FeedReader feed = manager.Writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, EventMapping.Kinds);
                 _following = FollowAsync(feed, _checkedAt, _following);
             }
 
@@ -117,8 +118,8 @@ internal sealed class ClusterEvents(NodeAccess node, TimeProvider time) : Backgr
                     // The first item is the current state. Its newest objects are events since the last check. After a later reset, only
                     // the differences are known.
                     IEnumerable<StoreChange> changes = !item.IsReset ? item.Changes
-                        : last is not null ? item.View.ChangesSince(last, EventDescriber.Kinds)
-                        : item.View.ChangesSince(StoreView.Empty, EventDescriber.Kinds)
+                        : last is not null ? item.View.ChangesSince(last, EventMapping.Kinds)
+                        : item.View.ChangesSince(StoreView.Empty, EventMapping.Kinds)
                             .Where(c => UnixTime.FromTimestamp(c.Subject.Meta?.CreatedAt) > checkedAt);
                     last = item.View;
                     Publish(changes);
@@ -130,9 +131,9 @@ internal sealed class ClusterEvents(NodeAccess node, TimeProvider time) : Backgr
     private void Publish(IEnumerable<StoreChange> changes)
     {
         long now = UnixTime.GetNow(time);
-        foreach (StoreChange change in changes.Where(static c => EventDescriber.Kinds.Contains(c.Subject.Kind)))
+        foreach (StoreChange change in changes.Where(static c => EventMapping.Kinds.Contains(c.Subject.Kind)))
         {
-            Publish(EventDescriber.Describe(change, now));
+            Publish(EventMapping.Describe(change, now));
         }
     }
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Systems;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>Selects events as Docker does. Immutable.</summary>
 /// <param name="filters">The filters of the client. Docker ignores unknown keys.</param>

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>The route for the events of the cluster and of the node's Docker Engine.</summary>
 internal static class EventRoutes
@@ -20,7 +21,7 @@ internal static class EventRoutes
         TimeProvider time = request.Get<TimeProvider>();
         using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
         using EventSubscription events = request.Get<ClusterEvents>().Subscribe(filter);
-        var engine = new EngineEvents(request.Engine, request.Version, request.Query("filters"), time);
+        var engine = new EngineEventReader(request.Engine, request.Version, request.Query("filters"), time);
         await new EventStream(request.Http, events, engine, time).SendAsync(since, until, stop.Token);
     });
 }

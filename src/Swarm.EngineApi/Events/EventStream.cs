@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Systems;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>Sends the events of the cluster and of the Docker Engine to one client, one JSON text in each line.</summary>
 /// <param name="http">The request of the client.</param>
 /// <param name="cluster">The events of the cluster.</param>
 /// <param name="engine">The events of the engine.</param>
 /// <param name="time">The clock.</param>
-internal sealed class EventStream(HttpContext http, EventSubscription cluster, EngineEvents engine, TimeProvider time)
+internal sealed class EventStream(HttpContext http, EventSubscription cluster, EngineEventReader engine, TimeProvider time)
 {
     /// <summary>Sends the events. Completes at the end of the requested time.</summary>
     /// <param name="since">The time of the oldest event in nanoseconds. Null: only new events.</param>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Threading.Channels;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Systems;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>
 /// The events of the cluster for one client. Its memory is limited: if the client stops reading, it misses later events, as with Docker.

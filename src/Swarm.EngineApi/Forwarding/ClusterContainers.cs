@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Standalone;
+using Swarm.EngineApi.Systems;
 
 namespace Swarm.EngineApi.Forwarding;
 

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.Runtime.Docker;
 using Yarp.ReverseProxy.Forwarder;
 

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Swarm.Dashboard.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Http;
 

@@ -10,6 +10,7 @@ using Microsoft.Extensions.Options;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.EngineApi.Forwarding;
+using Swarm.EngineApi.Json;
 using Swarm.Manager;
 using Swarm.Store;
 
@@ -33,7 +34,7 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
     public CancellationToken Aborted => http.RequestAborted;
 
     /// <summary>Gets the node of this program.</summary>
-    public NodeAccess Node => Get<NodeAccess>();
+    public ClusterAccess Node => Get<ClusterAccess>();
 
     /// <summary>Gets a client for the cluster.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>

@@ -2,6 +2,7 @@
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Net.Http.Headers;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Http;
 

@@ -3,9 +3,8 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
 
-namespace Swarm.EngineApi.Services;
+namespace Swarm.EngineApi.Images;
 
 /// <summary>The route that finds the digest and the platforms of an image in its registry.</summary>
 internal static class DistributionRoutes

@@ -3,7 +3,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.Specs;
 
-namespace Swarm.EngineApi.Services;
+namespace Swarm.EngineApi.Images;
 
 /// <summary>Reads the header with the credentials for a registry.</summary>
 internal static class RegistryHeader

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
+using Swarm.EngineApi.Clusters;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>The messages of the cluster.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

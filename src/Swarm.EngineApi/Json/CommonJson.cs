@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>The messages that several routes use.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

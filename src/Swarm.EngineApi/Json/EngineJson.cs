@@ -2,9 +2,9 @@
 using System.Buffers;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Http;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Reads and writes the JSON texts of the Engine API. The output has the same bytes as Docker's output: order of the properties, escapes,

@@ -2,7 +2,7 @@
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Converts the values of enums into the texts of the Engine API. The texts are the names in lower case.</summary>
 internal static class EnumText

@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Writes numbers with a fraction in the form of Go: 0.00001, not 1E-05. Reads null as 0.</summary>
 internal sealed class GoFloatConverter : JsonConverter<float>

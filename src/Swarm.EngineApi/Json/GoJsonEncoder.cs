@@ -3,7 +3,7 @@ using System.Buffers;
 using System.Globalization;
 using System.Text.Encodings.Web;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Escapes JSON texts exactly as Docker does. Users see the escapes, because <c>docker node inspect</c> prints responses without a change.

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Volumes;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Describes why a JSON body cannot be read, with Docker's texts.</summary>
 internal static class GoJsonErrors

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Finds the first syntax error in a JSON text, and describes it with the texts of Go's JSON reader, because users of Docker know them.

@@ -2,7 +2,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Writes labels and options in the order of their names, as Go does. Reads null values as empty texts.</summary>
 internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>

@@ -2,7 +2,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Reads null as an empty text, as Go does. So the texts of received messages are never null.</summary>
 internal sealed class GoTextConverter : JsonConverter<string>

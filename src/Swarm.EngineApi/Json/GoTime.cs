@@ -2,7 +2,7 @@
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Converts times and durations into the forms of the Engine API.</summary>
 internal static class GoTime

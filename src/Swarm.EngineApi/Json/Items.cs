@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.Collections;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Gets the items of collections that can be null.</summary>
 internal static class Items

@@ -3,9 +3,8 @@ using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Swarm.EngineApi.Http;
 
-namespace Swarm.EngineApi.Standalone;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Reads and changes the JSON texts of engines. Engines have different versions, so their texts contain fields that this package does not

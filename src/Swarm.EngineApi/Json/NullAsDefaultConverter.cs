@@ -2,7 +2,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Reads null as the default value, as Go does. Many clients send null for values that they do not set.

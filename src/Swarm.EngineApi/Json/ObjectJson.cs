@@ -1,8 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using Swarm.EngineApi.Images;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Nodes;
+using Swarm.EngineApi.Secrets;
+using Swarm.EngineApi.Volumes;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>The messages of nodes, secrets, configs, networks, volumes and images.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

@@ -2,7 +2,7 @@
 using System.Collections;
 using System.Text.Json.Serialization.Metadata;
 
-namespace Swarm.EngineApi.Http;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Leaves a property out of the JSON text if it is empty, as Go does with the option <c>omitempty</c>: null, false, 0, an empty text, or a

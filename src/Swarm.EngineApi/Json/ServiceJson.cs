@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Tasks;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>The messages of services and tasks.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

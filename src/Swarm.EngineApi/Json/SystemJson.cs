@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
+using Swarm.EngineApi.Systems;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>The messages of events, and of the description of this node.</summary>
 [JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]

@@ -3,10 +3,9 @@ using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
 using Swarm.Specs;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Json;
 
 /// <summary>Converts the times of queries: seconds since 1970, and a fraction after a dot. This code counts in nanoseconds.</summary>
 internal static class UnixTime

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Logs;
 
 /// <summary>
 /// Finds a task for each log line. The manager also sends lines of its own, for example if a node is not connected. These lines have no

@@ -3,8 +3,9 @@ using System.Globalization;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Logs;
 
 /// <summary>The options of a request for logs.</summary>
 /// <param name="Options">The lines that the client requests.</param>

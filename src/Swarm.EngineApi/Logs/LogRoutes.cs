@@ -5,10 +5,11 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Objects;
 using Swarm.Manager;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Logs;
 
 /// <summary>The routes for the output of services and tasks.</summary>
 internal static class LogRoutes
@@ -47,7 +48,7 @@ internal static class LogRoutes
         using CancellationTokenSource stop = LongRequest.CreateStop(http);
         var message = new SubscribeLogsRequest { Selector = selector, Options = query.Options };
         using AsyncServerStreamingCall<SubscribeLogsMessage> call =
-            new Logs.LogsClient(request.Client.Invoker).SubscribeLogs(message, cancellationToken: stop.Token);
+            new Api.Logs.LogsClient(request.Client.Invoker).SubscribeLogs(message, cancellationToken: stop.Token);
         bool hasMultiplexedType = !isTerminal && request.Version >= FirstWithMultiplexedType;
         await LongRequest.StartResponseAsync(http, hasMultiplexedType ? MultiplexedStream : RawStream);
 

@@ -6,7 +6,7 @@ using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Logs;
 
 /// <summary>
 /// Writes log lines in Docker's form. With frames, each line has a header of 8 bytes: the stream, three zeros, and the length. The output

@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Networks;
 
 /// <summary>An IP address and the length of its prefix, as a client sent them. The address can have bits after the prefix.</summary>
 /// <param name="Address">The address.</param>

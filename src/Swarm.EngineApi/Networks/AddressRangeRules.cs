@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Networks;
 
 /// <summary>
 /// Checks the address ranges of a new network with the rules and texts of Docker's engine. The managers have their own, less strict rules.

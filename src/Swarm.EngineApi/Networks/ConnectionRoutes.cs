@@ -5,7 +5,8 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Standalone;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Networks;
@@ -106,8 +107,8 @@ internal static class ConnectionRoutes
         long start = time.GetTimestamp();
         while (true)
         {
-            IReadOnlyList<JsonElement> networks = await EngineNetworks.ListAsync(request);
-            if (networks.Any(n => EngineNetworks.GetText(n, "Name") == reference && EngineNetworks.GetClusterNetworkId(n) is null))
+            IReadOnlyList<JsonElement> networks = await LocalNetworks.ListAsync(request);
+            if (networks.Any(n => LocalNetworks.GetText(n, "Name") == reference && LocalNetworks.GetClusterNetworkId(n) is null))
             {
                 return null;
             }
@@ -125,9 +126,9 @@ internal static class ConnectionRoutes
             }
 
             // A worker knows only the networks of its engine.
-            string? name = networks.Where(n => EngineNetworks.GetClusterNetworkId(n) is { } id
+            string? name = networks.Where(n => LocalNetworks.GetClusterNetworkId(n) is { } id
                     && (network is null ? id.StartsWith(reference, StringComparison.Ordinal) : id == network.Id))
-                .Select(static n => EngineNetworks.GetText(n, "Name"))
+                .Select(static n => LocalNetworks.GetText(n, "Name"))
                 .OrderByDescending(n => network is not null && n == ObjectNaming.GetName(network)).FirstOrDefault();
             if (name is not null)
             {
@@ -137,7 +138,7 @@ internal static class ConnectionRoutes
             // A worker cannot know whether a network is new or does not exist.
             bool canAppear = network is { Spec.Attachable: true } ? !network.IsNodeLocal()
                 : isNew && request.Node.Node.Status.State == SwarmNodeState.Worker
-                    && !networks.Any(n => EngineNetworks.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
+                    && !networks.Any(n => LocalNetworks.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
             if (!canAppear || networks.Count == 0 || time.GetElapsedTime(start) >= MaxWait)
             {
                 return null;
@@ -150,12 +151,12 @@ internal static class ConnectionRoutes
     // While containers use a removed network of the cluster, the engine has its successor under a second name, which ends with the driver.
     private static string? FindLatest(IReadOnlyList<JsonElement> networks, string name, bool isNew)
     {
-        JsonElement[] own = [.. networks.Where(static n => EngineNetworks.GetClusterNetworkId(n) is not null)];
-        JsonElement[] named = Array.FindAll(own, n => EngineNetworks.GetText(n, "Name") == name);
+        JsonElement[] own = [.. networks.Where(static n => LocalNetworks.GetClusterNetworkId(n) is not null)];
+        JsonElement[] named = Array.FindAll(own, n => LocalNetworks.GetText(n, "Name") == name);
         return named is not [var first, ..] ? null
-            : own.Where(n => isNew && EngineNetworks.GetText(n, "Name") == $"{name}-{EngineNetworks.GetText(n, "Driver")}"
-                    && EngineNetworks.GetClusterNetworkId(n) != EngineNetworks.GetClusterNetworkId(first) && GetCreation(n) > GetCreation(first))
-                .Select(static n => EngineNetworks.GetText(n, "Name")).FirstOrDefault(name);
+            : own.Where(n => isNew && LocalNetworks.GetText(n, "Name") == $"{name}-{LocalNetworks.GetText(n, "Driver")}"
+                    && LocalNetworks.GetClusterNetworkId(n) != LocalNetworks.GetClusterNetworkId(first) && GetCreation(n) > GetCreation(first))
+                .Select(static n => LocalNetworks.GetText(n, "Name")).FirstOrDefault(name);
     }
 
     private static DateTimeOffset GetCreation(JsonElement network) =>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Networks;
 
 /// <summary>A network, as the routes of networks return it. The networks of a task have another form.</summary>
 internal sealed record DockerNetworkResource

@@ -5,10 +5,10 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Swarm.Orchestration;
 using Swarm.Store;
 
@@ -46,7 +46,7 @@ internal static class NetworkRoutes
             foreach (Network network in ClusterObjects.InOrder(state.All<Network>().Where(static n => !IsPredefined(n))))
             {
                 own.Add(network.Id);
-                DockerNetworkResource resource = NetworkMapping.ToDocker(network);
+                DockerNetworkResource resource = NetworkResourceMapping.ToDocker(network);
                 if (Matches(resource, filters) && (isUnused is null || isUnused == (NetworkUse.FindUser(state, network.Id) is null)))
                 {
                     networks.Add(EngineJson.ToElement(resource));
@@ -54,8 +54,8 @@ internal static class NetworkRoutes
             }
         }
 
-        IReadOnlyList<JsonElement> others = await EngineNetworks.ListAsync(request, request.Http.Request.QueryString.Value ?? "");
-        networks.AddRange(others.Where(n => EngineNetworks.GetClusterNetworkId(n) is not { } id || !own.Contains(id)));
+        IReadOnlyList<JsonElement> others = await LocalNetworks.ListAsync(request, request.Http.Request.QueryString.Value ?? "");
+        networks.AddRange(others.Where(n => LocalNetworks.GetClusterNetworkId(n) is not { } id || !own.Contains(id)));
         await request.WriteAsync(networks);
     }
 
@@ -65,7 +65,7 @@ internal static class NetworkRoutes
         string scope = request.Query("scope");
         if (await FindAsync(request, scope) is not (var state, { } network))
         {
-            if (scope.Length == 0 && await EngineNetworks.FindJoinedAsync(request, request.Path("id")) is { } joined)
+            if (scope.Length == 0 && await LocalNetworks.FindJoinedAsync(request, request.Path("id")) is { } joined)
             {
                 await request.WriteAsync(joined);
                 return;
@@ -75,12 +75,12 @@ internal static class NetworkRoutes
             return;
         }
 
-        DockerNetworkResource resource = NetworkMapping.ToDocker(network);
-        resource.Containers = await EngineNetworks.GetContainersAsync(request, network, state.Get<Node>(request.Node.Node.NodeId));
+        DockerNetworkResource resource = NetworkResourceMapping.ToDocker(network);
+        resource.Containers = await LocalNetworks.GetContainersAsync(request, network, state.Get<Node>(request.Node.Node.NodeId));
         if (isVerbose)
         {
-            resource.Peers = NetworkContent.GetPeers(state, network.Id);
-            resource.Services = NetworkContent.GetServices(state, network);
+            resource.Peers = NetworkMembers.GetPeers(state, network.Id);
+            resource.Services = NetworkMembers.GetServices(state, network);
         }
 
         await request.WriteAsync(resource);
@@ -95,7 +95,7 @@ internal static class NetworkRoutes
             throw new EngineApiException(StatusCodes.Status403Forbidden, NodeStates.NoSwarm);
         }
 
-        bool isOfCluster = isOverlay || sent.Scope == NetworkMapping.Scope;
+        bool isOfCluster = isOverlay || sent.Scope == NetworkResourceMapping.Scope;
         if (isOfCluster && sent.Name is "default" or "none")
         {
             // Docker's text ends with a space.
@@ -104,7 +104,7 @@ internal static class NetworkRoutes
         }
 
         if (await TryReadStateAsync(request) is { } state
-            && (state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await EngineNetworks.HasNameAsync(request, sent.Name))))
+            && (state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await LocalNetworks.HasNameAsync(request, sent.Name))))
         {
             throw new EngineApiException(StatusCodes.Status409Conflict, $"network with name {sent.Name} already exists");
         }
@@ -122,7 +122,7 @@ internal static class NetworkRoutes
 
         AddressRangeRules.Check(sent.Ipam, sent.EnableIpv6 ?? false);
         CreateNetworkResponse created = await request.Control.CreateNetworkAsync(
-            new CreateNetworkRequest { Spec = NetworkMapping.ToSpec(sent) }, cancellationToken: request.Aborted);
+            new CreateNetworkRequest { Spec = NetworkResourceMapping.ToSpec(sent) }, cancellationToken: request.Aborted);
         await request.WriteAsync(new DockerNetworkCreated { Id = created.Network.Id }, StatusCodes.Status201Created);
     }
 
@@ -185,7 +185,7 @@ internal static class NetworkRoutes
     private static async Task<(StoreView State, Network Network)?> FindAsync(EngineRequest request, string scope)
     {
         string reference = request.Path("id");
-        if (scope == NetworkMapping.Scope)
+        if (scope == NetworkResourceMapping.Scope)
         {
             StoreView cluster = await request.ReadStateAsync();
             return (cluster, ClusterObjects.Find<Network>(cluster, Kind, reference));
@@ -204,7 +204,7 @@ internal static class NetworkRoutes
             return null; // Both sides have the networks host and bridge. Users mean those of the engine.
         }
 
-        return isId || !await EngineNetworks.HasNameAsync(request, reference)
+        return isId || !await LocalNetworks.HasNameAsync(request, reference)
             ? (state, network)
             : throw EngineApiException.BadRequest($"2 matches found based on name: network {reference} is ambiguous");
     }

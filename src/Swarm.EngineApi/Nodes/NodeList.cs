@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Objects;
-using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Nodes;
 

@@ -3,9 +3,11 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Nodes;
 
 /// <summary>Converts nodes.</summary>
 internal static class NodeMapping

@@ -5,8 +5,8 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Membership = Swarm.Api.NodeSpec.Types.Membership;
 using Version = Swarm.Api.Objects.Version;
 

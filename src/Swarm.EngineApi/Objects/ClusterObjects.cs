@@ -5,7 +5,7 @@ using Swarm.EngineApi.Http;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi;
+namespace Swarm.EngineApi.Objects;
 
 /// <summary>Finds stored objects as Docker does: by an exact id, by an exact name, or by the first characters of an id.</summary>
 internal static class ClusterObjects

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Objects;
 
 /// <summary>The body of an error response.</summary>
 internal sealed record DockerError

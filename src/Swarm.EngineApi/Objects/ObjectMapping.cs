@@ -2,9 +2,9 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Objects;
 
 /// <summary>Converts the parts that most objects have.</summary>
 internal static class ObjectMapping

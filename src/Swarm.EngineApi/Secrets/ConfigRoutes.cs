@@ -4,12 +4,11 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Objects;
 using Swarm.Store;
 using Version = Swarm.Api.Objects.Version;
 
-namespace Swarm.EngineApi.Configs;
+namespace Swarm.EngineApi.Secrets;
 
 /// <summary>The routes of configs.</summary>
 internal static class ConfigRoutes

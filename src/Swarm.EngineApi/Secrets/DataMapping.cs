@@ -3,9 +3,10 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Secrets;
 
 /// <summary>Converts secrets and configs.</summary>
 internal static class DataMapping

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Secrets;
 
 /// <summary>A secret. Responses do not contain its data.</summary>
 internal sealed record DockerSecret

@@ -4,8 +4,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Objects;
 using Swarm.Store;
 using Version = Swarm.Api.Objects.Version;
 

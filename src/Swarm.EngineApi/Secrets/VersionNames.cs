@@ -2,10 +2,13 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 using Swarm.Store;
 
-namespace Swarm.EngineApi;
+namespace Swarm.EngineApi.Secrets;
 
 /// <summary>
 /// The names of secrets and configs for Docker's clients, which know no <see cref="DataVersion"/>. They find an object by its name, and use its
@@ -23,7 +26,7 @@ internal static class VersionNames
     /// <param name="state">The state of the cluster.</param>
     /// <param name="kind">The kind as in Docker's error text.</param>
     /// <param name="reference">The id or name from the client.</param>
-    /// <exception cref="Http.EngineApiException">No object matches, or several objects do.</exception>
+    /// <exception cref="EngineApiException">No object matches, or several objects do.</exception>
     public static T Find<T>(IStoreReader state, string kind, string reference)
         where T : class, IStoreObject
     {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services;
 
 /// <summary>Creates names for services that a client creates without a name, as in <c>docker service create nginx</c>.</summary>
 internal static class RandomName

@@ -2,10 +2,12 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
 using Status = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services;
 
 /// <summary>Converts services between the messages of the cluster and the messages of the Engine API. Thread-safe.</summary>
 internal static class ServiceMapping

@@ -2,9 +2,10 @@
 using Microsoft.AspNetCore.Http;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
 using Swarm.Store;
 
 namespace Swarm.EngineApi.Services;
@@ -27,7 +28,7 @@ internal static class ServiceNetworks
     }
 
     private static async Task<EngineApiException> RejectAsync(EngineRequest request, string name) =>
-        await EngineNetworks.HasNameAsync(request, name)
+        await LocalNetworks.HasNameAsync(request, name)
             ? new EngineApiException(
                 StatusCodes.Status403Forbidden,
                 $"The network {name} cannot be used with services. Only networks scoped to the swarm can be used, "

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Services.Specs;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services;
 
 /// <summary>
 /// Inserts the defaults that <c>docker service inspect</c> shows. They are SwarmKit's defaults for missing values, and nothing else.

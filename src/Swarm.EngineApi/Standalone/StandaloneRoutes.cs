@@ -12,10 +12,10 @@ internal static class StandaloneRoutes
 {
     public static void Map(RouteGroup routes)
     {
-        ContainerRoutes.Map(routes);
-        ImageRoutes.Map(routes);
-        NetworkRoutes.Map(routes);
-        VolumeRoutes.Map(routes);
-        SystemRoutes.Map(routes);
+        StandaloneContainerRoutes.Map(routes);
+        StandaloneImageRoutes.Map(routes);
+        StandaloneNetworkRoutes.Map(routes);
+        StandaloneVolumeRoutes.Map(routes);
+        StandaloneSystemRoutes.Map(routes);
     }
 }

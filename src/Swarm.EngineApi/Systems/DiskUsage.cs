@@ -2,12 +2,13 @@
 using System.Buffers;
 using System.Text.Json;
 using Swarm.Api.Objects;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Volumes;
 
-namespace Swarm.EngineApi.Forwarding;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>
 /// Creates the response to <c>GET /system/df</c>: the disk usage of the engine, and the volumes of the cluster. The engine does not know

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 
-namespace Swarm.EngineApi.Clusters;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>The request with which each client starts: it selects the version, and reads the state of the node.</summary>
 internal static class PingRoutes

@@ -2,13 +2,12 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Objects;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Clusters;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Store;
 
-namespace Swarm.EngineApi.Clusters;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>
 /// Describes the relation between this node and its cluster, for <c>GET /info</c>. Clients request it often, and also while the managers

@@ -3,11 +3,11 @@ using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Google.Protobuf.WellKnownTypes;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Forwarding;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>
 /// Creates the response to <c>GET /info</c>: the response of the Docker Engine, but with the state of this node in its cluster. All other

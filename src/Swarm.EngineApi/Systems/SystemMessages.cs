@@ -2,8 +2,9 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>The versions of the server.</summary>
 internal sealed record DockerVersion

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
-using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Forwarding;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>
 /// The routes that describe this node: its state and its versions. The response of the engine contains the state of the cluster, too.

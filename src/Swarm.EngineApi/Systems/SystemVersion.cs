@@ -4,9 +4,9 @@ using System.Text;
 using System.Text.Json;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Forwarding;
+namespace Swarm.EngineApi.Systems;
 
 /// <summary>
 /// Creates the response to <c>GET /version</c>: the versions of the Docker Engine and of this software. Clients select the version of the

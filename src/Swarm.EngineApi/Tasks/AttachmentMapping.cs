@@ -2,9 +2,12 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Tasks;
 
 /// <summary>Converts the networks that tasks are connected to.</summary>
 internal static class AttachmentMapping
@@ -38,7 +41,7 @@ internal static class AttachmentMapping
         Ingress = isIngress,
         IpamOptions = ToDocker(spec.Ipam),
         ConfigFrom = spec.Network.Length > 0 ? new DockerNetworkSource { Network = spec.Network } : null,
-        Scope = NetworkMapping.Scope,
+        Scope = NetworkResourceMapping.Scope,
     };
 
     private static DockerAttachedIpam? ToDocker(IPAMOptions? stored) => stored is null ? null : new DockerAttachedIpam

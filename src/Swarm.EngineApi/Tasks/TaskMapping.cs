@@ -3,11 +3,13 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
 using ApiTask = Swarm.Api.Objects.Task;
 using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Tasks;
 
 /// <summary>Converts tasks for responses of the Engine API. Thread-safe.</summary>
 internal static class TaskMapping

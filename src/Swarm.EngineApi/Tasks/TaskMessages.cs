@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Tasks;
 
 /// <summary>A task, as clients read it.</summary>
 internal sealed record DockerTask

@@ -3,13 +3,15 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Nodes;
+using Swarm.EngineApi.Objects;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using PublishState = Swarm.Api.VolumePublishStatus.Types.State;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Volumes;
 
 /// <summary>Converts cluster volumes.</summary>
 internal static class VolumeMapping

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Nodes;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Volumes;
 
 /// <summary>The volumes of the cluster and of the node's engine.</summary>
 internal sealed record DockerVolumeList

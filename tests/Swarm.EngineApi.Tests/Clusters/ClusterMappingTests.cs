@@ -4,12 +4,11 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Json;
 using Swarm.Security;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Clusters;
 
 public sealed class ClusterMappingTests
 {

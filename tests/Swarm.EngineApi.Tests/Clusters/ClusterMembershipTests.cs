@@ -7,7 +7,6 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Hosting;
 using Swarm.Manager;
@@ -56,7 +55,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         EngineApp second = await _kit.StartAsync("node2");
         var options = new HoldingOptions();
         using var membership = new ClusterMembership(
-            new NodeAccess(second.Node), options, NullLogger<ClusterMembership>.Instance);
+            new ClusterAccess(second.Node), options, NullLogger<ClusterMembership>.Instance);
         var join = new DockerJoinRequest
         {
             ListenAddr = $"10.0.0.{second.Place.Number}:2377",
@@ -82,7 +81,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     {
         EngineApp app = await _kit.StartAsync(time: new FakeTimeProvider());
         using var membership = new ClusterMembership(
-            new NodeAccess(app.Node),
+            new ClusterAccess(app.Node),
             Options.Create(new DockerEngineApiOptions { JoinTimeout = TestLimits.Hang }),
             NullLogger<ClusterMembership>.Instance);
         var join = new DockerJoinRequest

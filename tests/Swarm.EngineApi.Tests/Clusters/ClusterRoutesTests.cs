@@ -2,7 +2,7 @@
 using System.Text.Json;
 using Swarm.Api;
 using Swarm.EngineApi.Clusters;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Hosting;
 using Service = Swarm.Specs.Service;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Clusters;
-using Swarm.EngineApi.Messages;
 using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Tests.Clusters;

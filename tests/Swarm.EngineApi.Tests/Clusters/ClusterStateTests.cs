@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Manager;
 using Swarm.Security;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.EngineApi.Clusters;
 using Swarm.Hosting;
 
-namespace Swarm.EngineApi.Tests;
+namespace Swarm.EngineApi.Tests.Clusters;
 
 public sealed class NodeStatesTests
 {

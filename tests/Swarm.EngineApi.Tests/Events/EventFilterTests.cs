@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Systems;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Events;
 
 public sealed class EventFilterTests
 {

@@ -1,14 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
 using Swarm.Api;
+using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Forwarding;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Runtime.Docker.Tests.Engine;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Events;
 
 /// <summary>Reads the events of a cluster and of a fake engine.</summary>
 public sealed class EventRoutesTests : IAsyncDisposable
@@ -155,7 +156,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
     public async Task Memory_ForHistoryAndSlowClients_IsLimited()
     {
         EngineApp app = await _kit.StartAsync();
-        using var events = new ClusterEvents(new NodeAccess(app.Node), TimeProvider.System);
+        using var events = new ClusterEvents(new ClusterAccess(app.Node), TimeProvider.System);
         var all = new EventFilter(Filters.None);
         using EventSubscription slow = events.Subscribe(all);
 
@@ -175,7 +176,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
     public async Task Manager_AfterTheNodeLeftItsCluster_IsNotKept()
     {
         EngineApp app = await _kit.StartManagerAsync();
-        using var events = new ClusterEvents(new NodeAccess(app.Node), TimeProvider.System);
+        using var events = new ClusterEvents(new ClusterAccess(app.Node), TimeProvider.System);
         events.Subscribe(new EventFilter(Filters.None)).Dispose();
         Assert.True(events.HasManager);
 

@@ -2,8 +2,9 @@
 using System.Text;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Http;

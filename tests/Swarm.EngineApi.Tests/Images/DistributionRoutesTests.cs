@@ -6,7 +6,7 @@ using Swarm.Client;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Tests.Support;
 
-namespace Swarm.EngineApi.Tests.Services;
+namespace Swarm.EngineApi.Tests.Images;
 
 public sealed class DistributionRoutesTests
 {

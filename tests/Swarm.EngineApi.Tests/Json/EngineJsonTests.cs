@@ -4,9 +4,11 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using CsCheck;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services;
 
-namespace Swarm.EngineApi.Tests.Http;
+namespace Swarm.EngineApi.Tests.Json;
 
 /// <summary>Compares JSON texts with the output of Go's package encoding/json.</summary>
 public sealed class EngineJsonTests

@@ -2,9 +2,9 @@
 using System.Text;
 using System.Text.Json;
 using CsCheck;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Tests.Http;
+namespace Swarm.EngineApi.Tests.Json;
 
 /// <summary>Compares descriptions of syntax errors with the texts of Go's package encoding/json.</summary>
 public sealed class GoJsonSyntaxTests

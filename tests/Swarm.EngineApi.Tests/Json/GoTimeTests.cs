@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Google.Protobuf.WellKnownTypes;
-using Swarm.EngineApi.Mapping;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Json;
 
 public sealed class GoTimeTests
 {

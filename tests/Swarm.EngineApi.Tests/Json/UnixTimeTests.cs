@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Json;
 
 public sealed class UnixTimeTests
 {

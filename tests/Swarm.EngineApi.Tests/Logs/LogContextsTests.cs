@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Logs;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Logs;
 
 public sealed class LogContextsTests
 {

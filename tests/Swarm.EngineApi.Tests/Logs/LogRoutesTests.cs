@@ -6,7 +6,7 @@ using Swarm.EngineApi.Tests.Support;
 using ApiTask = Swarm.Api.Objects.Task;
 using Service = Swarm.Specs.Service;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Logs;
 
 /// <summary>Reads the output of tasks that run in this process.</summary>
 public sealed class LogRoutesTests : IAsyncDisposable

@@ -4,9 +4,9 @@ using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Logs;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Logs;
 
 public sealed class LogWriterTests
 {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Networks;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Networks;
 
 public sealed class AddressRangeRulesTests
 {

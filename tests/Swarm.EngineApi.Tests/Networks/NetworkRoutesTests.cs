@@ -2,6 +2,7 @@
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api.Objects;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Tests.Support;
 

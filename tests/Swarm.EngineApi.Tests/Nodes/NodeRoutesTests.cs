@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using Swarm.Api.Objects;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Nodes;

@@ -2,10 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Objects;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi.Tests;
+namespace Swarm.EngineApi.Tests.Objects;
 
 public sealed class ClusterObjectsTests
 {

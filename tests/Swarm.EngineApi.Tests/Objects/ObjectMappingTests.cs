@@ -5,12 +5,13 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Nodes;
+using Swarm.EngineApi.Volumes;
 using Version = Swarm.Api.Objects.Version;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Objects;
 
 /// <summary>Compares the exact text with recorded responses of Docker.</summary>
 public sealed class ObjectMappingTests
@@ -105,7 +106,7 @@ public sealed class ObjectMappingTests
             "ConfigFrom":{"Network":""},"ConfigOnly":false,"Containers":null,
             "Options":{"com.docker.network.driver.mtu":"1400","com.docker.network.driver.overlay.vxlanid_list":"4097"},"Labels":{"a":"b"}}
             """,
-            NetworkMapping.ToDocker(network));
+            NetworkResourceMapping.ToDocker(network));
     }
 
     [Fact]
@@ -170,7 +171,7 @@ public sealed class ObjectMappingTests
                     },
                 },
             },
-            NetworkMapping.ToSpec(request));
+            NetworkResourceMapping.ToSpec(request));
     }
 
     // The expected texts have line breaks only so that people can read them.

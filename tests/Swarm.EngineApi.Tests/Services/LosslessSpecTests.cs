@@ -4,11 +4,12 @@ using System.Reflection;
 using CsCheck;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tests.Support;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Services;
 
 /// <summary>Checks that a client can read any spec and send it back without a change.</summary>
 public sealed class LosslessSpecTests
@@ -95,5 +96,5 @@ public sealed class LosslessSpecTests
 
     private static string GetName(PropertyInfo property) => $"{property.DeclaringType!.Name}.{property.Name}";
 
-    private static bool IsMessage(Type type) => type.Namespace == typeof(DockerServiceSpec).Namespace;
+    private static bool IsMessage(Type type) => type.Assembly == typeof(DockerServiceSpec).Assembly;
 }

@@ -4,10 +4,11 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Services;
 
 public sealed class PluginMappingTests
 {

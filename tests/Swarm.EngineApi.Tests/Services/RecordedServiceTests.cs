@@ -4,12 +4,14 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
+using Swarm.EngineApi.Tasks;
 using Swarm.EngineApi.Tests.Support;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Services;
 
 /// <summary>Compares services and tasks with the recorded responses of a Docker Engine.</summary>
 public sealed class RecordedServiceTests

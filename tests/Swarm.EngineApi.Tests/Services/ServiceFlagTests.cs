@@ -8,8 +8,8 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Specs;
 

@@ -6,11 +6,12 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 using PullOptions = Swarm.Api.ContainerSpec.Types.PullOptions;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Services;
 
 public sealed class ServiceMappingTests
 {

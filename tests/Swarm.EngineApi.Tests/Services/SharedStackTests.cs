@@ -3,11 +3,11 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Compose;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Tests.Support;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Services;
 
 /// <summary>
 /// Compares the services that <c>docker stack deploy</c> creates with the services of the same Compose file in <c>swarmctl stack deploy</c>.

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Services;
 
 public sealed class VersionLimitsTests
 {

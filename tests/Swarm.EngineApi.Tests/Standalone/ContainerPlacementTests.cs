@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Standalone;
 using Swarm.EngineApi.Standalone.Containers;
+using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
 using static Swarm.EngineApi.Tests.Standalone.Samples;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -17,7 +17,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void Spread_Containers_AreDistributed()
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"), Engine("node-3"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"), Engine("node-3"));
 
         string[] engines = [.. Enumerable.Range(0, 6).Select(_ => Place(state))];
 
@@ -27,7 +27,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void Spread_EndedContainers_DoNotCount()
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
         for (int i = 0; i < 5; i++)
         {
             state.SetContainer("id-of-node-1", Container($"a{i}", $"old{i}", "exited"), Now);
@@ -42,7 +42,7 @@ public sealed class ContainerPlacementTests
     public void Spread_ComposeService_IsDistributedBeforeAllOthers()
     {
         const string Labels = """{"com.docker.compose.project":"shop","com.docker.compose.service":"web"}""";
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
         state.SetContainer("id-of-node-1", Container("a1", "web-1", labels: Labels), Now);
         for (int i = 0; i < 3; i++)
         {
@@ -55,7 +55,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void BinPack_ContainersWithMemory_FillOneEngineFirst()
     {
-        ClusterState state = Cluster(PlacementStrategy.BinPack, Engine("node-1"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.BinPack, Engine("node-1"), Engine("node-2"));
         string body = $$$"""{"HostConfig":{"Memory":{{{1L << 30}}}}}""";
 
         string[] engines = [.. Enumerable.Range(0, 8).Select(_ => Place(state, body))];
@@ -68,7 +68,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void Random_Containers_UseAllSuitableEngines()
     {
-        ClusterState state = Cluster(PlacementStrategy.Random, Engine("node-1"), Engine("node-2"), Engine("node-3"));
+        EngineTable state = Cluster(PlacementStrategy.Random, Engine("node-1"), Engine("node-2"), Engine("node-3"));
         EngineCondition condition = state.FindByConstraint(PlacementExpression.Parse("constraint", "node!=node-2"));
 
         string[] engines = [.. Enumerable.Range(0, 40).Select(_ => Place(state, "{}", condition))];
@@ -80,7 +80,7 @@ public sealed class ContainerPlacementTests
     public void HostPort_InUse_SelectsTheOtherEngine_ThenExplains()
     {
         const string Body = """{"HostConfig":{"PortBindings":{"80/tcp":[{"HostIp":"","HostPort":"8080"}]}}}""";
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
 
         Assert.NotEqual(Place(state, Body), Place(state, Body));
         Assert.Contains("host-mode port already in use on 2 nodes", Reject(state, Body), StringComparison.Ordinal);
@@ -101,7 +101,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void Conditions_Required_SelectTheEngine_OrNameTheProblem()
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1", "storage=ssd"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1", "storage=ssd"), Engine("node-2"));
         EngineCondition ssd = state.FindByConstraint(PlacementExpression.Parse("constraint", "storage==ssd"));
         EngineCondition second = state.FindByConstraint(PlacementExpression.Parse("constraint", "node==node-2"));
         EngineCondition none = state.FindByConstraint(PlacementExpression.Parse("constraint", "storage==tape"));
@@ -118,7 +118,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void Conditions_Preferred_HaveNoEffect_IfNoEngineMeetsThem_OrItIsFull()
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1", "storage=ssd"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1", "storage=ssd"), Engine("node-2"));
         EngineCondition ssd = state.FindByConstraint(PlacementExpression.Parse("constraint", "storage==~ssd"));
         EngineCondition tape = state.FindByConstraint(PlacementExpression.Parse("constraint", "storage==~tape"));
         string body = $$$"""{"HostConfig":{"Memory":{{{2L << 30}}}}}""";
@@ -131,7 +131,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void GoneEngine_GetsNoContainers()
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
         state.Disconnect("tcp://node-1:2375");
         Assert.Equal("tcp://node-2:2375", Place(state));
         Assert.Equal("tcp://node-2:2375", Place(state));
@@ -143,7 +143,7 @@ public sealed class ContainerPlacementTests
     [Fact]
     public void ReleaseResources_OfAFailedRequest_FreesThem()
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1"));
         string body = $$$"""{"HostConfig":{"Memory":{{{4L << 30}}}}}""";
         Place(state, body);
         Reject(state, body);
@@ -159,17 +159,17 @@ public sealed class ContainerPlacementTests
     public void Plugins_OfTheHostProgram_ReadTheLabelsOfContainers()
     {
         var placer = new ContainerPlacer(new PlacementOptions().WithPlugins([new QuietEngines()]), PlacementStrategy.Spread, seed: 1);
-        var state = new ClusterState(placer);
+        var state = new EngineTable(placer);
         Assert.Null(state.Connect("a", Engine("node-1"), [], Now));
         Assert.Null(state.Connect("b", Engine("node-2"), [], Now));
 
         Assert.All(Enumerable.Range(0, 4), _ => Assert.Equal("b", Place(state, """{"Labels":{"noise":"low"}}""")));
     }
 
-    private string Place(ClusterState state, string body = "{}", params EngineCondition[] conditions) =>
+    private string Place(EngineTable state, string body = "{}", params EngineCondition[] conditions) =>
         state.Place(CreateTask(body), conditions, Now).Address;
 
-    private string Reject(ClusterState state, string body, params EngineCondition[] conditions)
+    private string Reject(EngineTable state, string body, params EngineCondition[] conditions)
     {
         var error = Assert.Throws<EngineApiException>(() => state.Place(CreateTask(body), conditions, Now));
         Assert.Equal(503, error.Status);

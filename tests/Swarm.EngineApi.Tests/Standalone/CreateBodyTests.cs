@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Standalone;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 
 namespace Swarm.EngineApi.Tests.Standalone;

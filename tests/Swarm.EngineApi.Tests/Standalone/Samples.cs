@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
-using Swarm.EngineApi.Standalone;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
@@ -57,9 +56,9 @@ internal static class Samples
         ContainerRecord.Read(Inspect(id, name, state, host, labels));
 
     /// <summary>Creates a cluster with engines that are ready.</summary>
-    public static ClusterState Cluster(PlacementStrategy strategy, params EngineDetails[] engines)
+    public static EngineTable Cluster(PlacementStrategy strategy, params EngineDetails[] engines)
     {
-        var state = new ClusterState(new ContainerPlacer(new PlacementOptions(), strategy, seed: 1));
+        var state = new EngineTable(new ContainerPlacer(new PlacementOptions(), strategy, seed: 1));
         foreach (EngineDetails engine in engines)
         {
             Assert.Null(state.Connect($"tcp://{engine.Name}:2375", engine, [], Now));

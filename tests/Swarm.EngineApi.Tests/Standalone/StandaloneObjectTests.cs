@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
-using Swarm.EngineApi.Standalone;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Tests.Standalone.Support;
 using Swarm.EngineApi.Tests.Support;

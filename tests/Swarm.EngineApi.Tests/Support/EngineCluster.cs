@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Forwarding;
+using Swarm.EngineApi.Http;
 using Swarm.Manager;
 using Swarm.Store;
 

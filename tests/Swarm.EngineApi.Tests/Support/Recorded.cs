@@ -2,7 +2,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Tests.Support;
 

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Forwarding;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Runtime.Docker.Tests.Engine;
 
-namespace Swarm.EngineApi.Tests.Forwarding;
+namespace Swarm.EngineApi.Tests.Systems;
 
 /// <summary>Reads the description of a node, with and without an engine.</summary>
 public sealed class SystemRoutesTests : IAsyncDisposable

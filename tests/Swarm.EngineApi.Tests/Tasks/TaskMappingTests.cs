@@ -2,11 +2,11 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.EngineApi.Mapping;
+using Swarm.EngineApi.Tasks;
 using ApiTask = Swarm.Api.Objects.Task;
 using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
-namespace Swarm.EngineApi.Tests.Mapping;
+namespace Swarm.EngineApi.Tests.Tasks;
 
 /// <summary>The docker command shows only the error of a task, not its message.</summary>
 public sealed class TaskMappingTests

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 using DnsConfig = Swarm.Api.ContainerSpec.Types.DNSConfig;
 using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
 using Ulimit = Swarm.Api.ContainerSpec.Types.Ulimit;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the specs of containers. The credentials for the registry are not a part of the Engine API's spec.</summary>
 internal static class ContainerMapping

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>The assigned addresses and ports of a service.</summary>
 internal sealed record DockerEndpoint

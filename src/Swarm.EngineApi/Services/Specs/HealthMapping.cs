@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts health checks. A missing duration and 0 both mean the value of the image.</summary>
 internal static class HealthMapping

@@ -2,14 +2,15 @@
 using System.Text;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using BindOptions = Swarm.Api.Mount.Types.BindOptions;
 using Consistency = Swarm.Api.Mount.Types.Consistency;
 using MountType = Swarm.Api.Mount.Types.Type;
 using TmpfsOptions = Swarm.Api.Mount.Types.TmpfsOptions;
 using VolumeOptions = Swarm.Api.Mount.Types.VolumeOptions;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the mounts of containers. Docker loses some options of bind mounts; this API keeps them.</summary>
 internal static class MountMapping

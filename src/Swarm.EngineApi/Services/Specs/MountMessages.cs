@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>A mount in the file system of a container.</summary>
 internal sealed record DockerMount

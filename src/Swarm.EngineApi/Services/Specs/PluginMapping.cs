@@ -2,10 +2,10 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.EngineApi.Mapping.Stored;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Services.Stored;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>
 /// Converts plugins of the Docker Engine. Only engines with experimental features create such services, but each cluster can contain them.

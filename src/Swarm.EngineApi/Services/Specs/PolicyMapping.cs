@@ -2,12 +2,12 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using UpdateOrder = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the settings for restarts, placement and updates.</summary>
 internal static class PolicyMapping

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Messages;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Additional or removed privileges of a container.</summary>
 internal sealed record DockerPrivileges

@@ -2,14 +2,14 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 using AppArmor = Swarm.Api.Privileges.Types.AppArmorOpts;
 using CredentialSpec = Swarm.Api.Privileges.Types.CredentialSpec;
 using Seccomp = Swarm.Api.Privileges.Types.SeccompOpts;
 using SelinuxContext = Swarm.Api.Privileges.Types.SELinuxContext;
 using Source = Swarm.Api.Privileges.Types.CredentialSpec.SourceOneofCase;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the privileges of containers.</summary>
 internal static class PrivilegesMapping

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the references of containers to secrets and configs.</summary>
 internal static class ReferenceMapping

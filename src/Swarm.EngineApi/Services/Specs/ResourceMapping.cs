@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the resources of nodes and tasks.</summary>
 internal static class ResourceMapping

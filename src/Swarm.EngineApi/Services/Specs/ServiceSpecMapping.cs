@@ -3,10 +3,10 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the specs of services.</summary>
 internal static class ServiceSpecMapping

@@ -3,9 +3,9 @@ using Google.Protobuf;
 using Google.Protobuf.Collections;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Keeps the parts of a stored spec that a client did not change, or cannot see.</summary>
 /// <remarks>

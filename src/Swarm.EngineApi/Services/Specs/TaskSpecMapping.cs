@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Objects;
 using RuntimeCase = Swarm.Api.TaskSpec.RuntimeOneofCase;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the specs of tasks.</summary>
 /// <remarks>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Removes the fields that the version of a client does not have, as Docker does.</summary>
 internal static class VersionLimits

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Standalone.Objects;
 
@@ -59,7 +60,7 @@ internal static class ConditionFinder
         }
 
         IReadOnlyList<EngineResult> objects = await request.FindObjectsAsync(
-            kind == ReferenceKind.Network ? NetworkRoutes.Start : VolumeRoutes.Start, reference);
+            kind == ReferenceKind.Network ? StandaloneNetworkRoutes.Start : StandaloneVolumeRoutes.Start, reference);
         (string engine, string name) = StandaloneRequests.SplitReference(reference);
         if (objects.Count > 0)
         {

@@ -2,6 +2,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Swarm.Api;
+using Swarm.EngineApi.Json;
 using Swarm.Runtime;
 using Swarm.Scheduler;
 using ApiTask = Swarm.Api.Objects.Task;

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Standalone.Images;
 using ApiTask = Swarm.Api.Objects.Task;

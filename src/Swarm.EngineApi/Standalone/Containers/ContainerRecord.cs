@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Swarm.EngineApi.Json;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Containers;

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.EngineApi.Json;
 using ApiTask = Swarm.Api.Objects.Task;
 using TaskStatus = Swarm.Api.Objects.TaskStatus;
 

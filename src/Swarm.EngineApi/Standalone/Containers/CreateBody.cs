@@ -2,6 +2,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 

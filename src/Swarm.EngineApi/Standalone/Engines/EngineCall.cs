@@ -2,6 +2,7 @@
 using System.Net.Http.Headers;
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
 using Swarm.Api;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 

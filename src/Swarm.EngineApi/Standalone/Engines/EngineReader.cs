@@ -6,6 +6,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 
 namespace Swarm.EngineApi.Standalone.Engines;

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 

@@ -4,6 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -13,7 +14,7 @@ namespace Swarm.EngineApi.Standalone.Engines;
 internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
 {
     private readonly Lock _lock = new();
-    private readonly ClusterState _state;
+    private readonly EngineTable _state;
     private readonly StandaloneSwarmOptions _options;
     private bool _isDisposed;
 
@@ -24,7 +25,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         _options = options.Value;
         ILogger logger = loggers.CreateLogger("Swarm.EngineApi");
         Time = time;
-        _state = new ClusterState(new ContainerPlacer(_options.Placement, _options.Strategy, (ulong)time.GetUtcNow().Ticks));
+        _state = new EngineTable(new ContainerPlacer(_options.Placement, _options.Strategy, (ulong)time.GetUtcNow().Ticks));
         Members = [.. _options.Engines.Select(engine => new EngineMember(engine, _options, this, forwarder, time, logger))];
     }
 
@@ -76,7 +77,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Reads or changes the state of the cluster. The function must return immediately.</summary>
-    public T Use<T>(Func<ClusterState, T> use)
+    public T Use<T>(Func<EngineTable, T> use)
     {
         lock (_lock)
         {
@@ -85,7 +86,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Changes the state of the cluster. The action must return immediately.</summary>
-    public void Change(Action<ClusterState> change)
+    public void Change(Action<EngineTable> change)
     {
         lock (_lock)
         {

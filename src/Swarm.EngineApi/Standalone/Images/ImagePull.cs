@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Images;

@@ -2,6 +2,7 @@
 using System.Text.Json.Nodes;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 using ApiTask = Swarm.Api.Objects.Task;

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Threading.Channels;
+using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
-using Swarm.EngineApi.Streams;
 
 namespace Swarm.EngineApi.Standalone.Systems;
 
@@ -25,7 +26,7 @@ internal static class EventMerger
         IEnumerable<EngineMember> members = names.Count > 0 ? cluster.GetReady(names) : cluster.Members;
         EngineStream[] streams = await Task.WhenAll(members.Select(async member =>
         {
-            var events = new EngineEvents(member.Engine, request.Version, filters, cluster.Time);
+            var events = new EngineEventReader(member.Engine, request.Version, filters, cluster.Time);
             bool isReady = member.Status.State == EngineState.Ready;
             return new EngineStream(member, events, isReady ? await events.OpenAsync(since, until, stop.Token) : null);
         }));
@@ -74,5 +75,5 @@ internal static class EventMerger
         }
     }
 
-    private sealed record EngineStream(EngineMember Member, EngineEvents Events, Stream? First);
+    private sealed record EngineStream(EngineMember Member, EngineEventReader Events, Stream? First);
 }

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Swarm.EngineApi.Standalone;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Tests.Standalone.Support;
 

@@ -3,15 +3,15 @@ using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
-using Swarm.EngineApi.Streams;
+using Swarm.EngineApi.Events;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Systems;
 using Swarm.Store;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
-namespace Swarm.EngineApi.Tests.Streams;
+namespace Swarm.EngineApi.Tests.Events;
 
-public sealed class EventDescriberTests
+public sealed class EventMappingTests
 {
     private static readonly Meta Written = new()
     {
@@ -23,7 +23,7 @@ public sealed class EventDescriberTests
     [Fact]
     public void Describe_NewService_HasDockersText()
     {
-        DockerEvent e = EventDescriber.Describe(new StoreChange(ChangeAction.Create, null, CreateService("web")), now: 0);
+        DockerEvent e = EventMapping.Describe(new StoreChange(ChangeAction.Create, null, CreateService("web")), now: 0);
 
         Assert.Equal(
             """{"Type":"service","Action":"create","Actor":{"ID":"yx1wncblz1wqj5z0dkvkno5pg","Attributes":{"name":"web"}},"""
@@ -40,7 +40,7 @@ public sealed class EventDescriberTests
         service.Spec.Task.Container.Image = "nginx:2";
         service.UpdateStatus = new UpdateStatus { State = UpdateState.RollbackStarted };
 
-        DockerEvent e = EventDescriber.Describe(new StoreChange(ChangeAction.Update, old, service), now: 0);
+        DockerEvent e = EventMapping.Describe(new StoreChange(ChangeAction.Update, old, service), now: 0);
 
         Assert.Equal(("update", 1_795_447_840_000_000_005L), (e.Action, e.TimeNano));
         Assert.Equal(
@@ -69,7 +69,7 @@ public sealed class EventDescriberTests
                 "availability.new=drain", "availability.old=active", "name=node2", "role.new=manager", "role.old=worker", "state.new=ready",
                 "state.old=unknown",
             ],
-            GetAttributes(EventDescriber.Describe(new StoreChange(ChangeAction.Update, old, node), now: 0)));
+            GetAttributes(EventMapping.Describe(new StoreChange(ChangeAction.Update, old, node), now: 0)));
     }
 
     [Fact]
@@ -77,7 +77,7 @@ public sealed class EventDescriberTests
     {
         var secret = new Secret { Id = "s", Meta = Written, Spec = new SecretSpec { Annotations = new Annotations { Name = "key" } } };
 
-        DockerEvent e = EventDescriber.Describe(new StoreChange(ChangeAction.Remove, secret, null), now: 7_000_000_001);
+        DockerEvent e = EventMapping.Describe(new StoreChange(ChangeAction.Remove, secret, null), now: 7_000_000_001);
 
         Assert.Equal(("secret", "remove", 7L, 7_000_000_001L), (e.Type, e.Action, e.Time, e.TimeNano));
         Assert.Equal(["name=key"], GetAttributes(e));

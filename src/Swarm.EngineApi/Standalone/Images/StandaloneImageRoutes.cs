@@ -2,13 +2,14 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Images;
 
 /// <summary>The routes of images. All engines pull an image. Images that are built or loaded are on the first engine.</summary>
-internal static class ImageRoutes
+internal static class StandaloneImageRoutes
 {
     private const string Start = "/images/";
 
@@ -21,7 +22,7 @@ internal static class ImageRoutes
             ? ImagePull.PullAsync(request)
             : ForwardToFirstAsync(request, Start + "create"));
         routes.Post(Start + "load", static request => ForwardToFirstAsync(request, Start + "load"));
-        routes.Post(Start + "prune", static request => ContainerRoutes.PruneAsync(request, Start + "prune"));
+        routes.Post(Start + "prune", static request => StandaloneContainerRoutes.PruneAsync(request, Start + "prune"));
         routes.Get(Start + StandaloneRequests.AnyPath, ForwardAsync);
         routes.Post(
             Start + StandaloneRequests.AnyPath,

@@ -8,7 +8,7 @@ using Swarm.EngineApi.Standalone.Images;
 namespace Swarm.EngineApi.Standalone.Systems;
 
 /// <summary>The routes that describe the cluster, and the routes that one engine handles for all.</summary>
-internal static class SystemRoutes
+internal static class StandaloneSystemRoutes
 {
     // The first engine builds images. All requests of a build must reach the same engine.
     private static readonly string[] FirstEngine = ["/auth", "/build", "/build/cancel", "/session", "/grpc"];
@@ -21,13 +21,13 @@ internal static class SystemRoutes
         routes.Get("/version", static request => request.WriteJsonAsync(ClusterVersion.Create(request.Cluster().Describe())));
         routes.Get("/system/df", MeasureAsync);
         routes.Get("/events", EventMerger.SendAsync);
-        routes.Post("/build/prune", static request => ContainerRoutes.PruneAsync(request, "/build/prune"));
+        routes.Post("/build/prune", static request => StandaloneContainerRoutes.PruneAsync(request, "/build/prune"));
         routes.Get(
             "/distribution/" + StandaloneRequests.AnyPath,
-            static request => ImageRoutes.ForwardToFirstAsync(request, "/distribution/" + request.GetReference()));
+            static request => StandaloneImageRoutes.ForwardToFirstAsync(request, "/distribution/" + request.GetReference()));
         foreach (string path in FirstEngine)
         {
-            routes.Post(path, request => ImageRoutes.ForwardToFirstAsync(request, path));
+            routes.Post(path, request => StandaloneImageRoutes.ForwardToFirstAsync(request, path));
         }
 
         // Clients that try several kinds of objects continue after an error with "not supported".

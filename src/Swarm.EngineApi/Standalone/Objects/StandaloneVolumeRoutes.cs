@@ -2,13 +2,14 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
 /// <summary>The routes of volumes. A volume contains files on one engine, and its containers run there.</summary>
-internal static class VolumeRoutes
+internal static class StandaloneVolumeRoutes
 {
     /// <summary>The start of the path of a volume.</summary>
     public const string Start = "/volumes/";
@@ -17,7 +18,7 @@ internal static class VolumeRoutes
     {
         routes.Get("/volumes", ListAsync);
         routes.Post(Start + "create", CreateAsync);
-        routes.Post(Start + "prune", static request => ContainerRoutes.PruneAsync(request, Start + "prune"));
+        routes.Post(Start + "prune", static request => StandaloneContainerRoutes.PruneAsync(request, Start + "prune"));
         routes.Get(Start + StandaloneRequests.AnyPath, ForwardAsync);
         routes.Put(Start + StandaloneRequests.AnyPath, ForwardAsync);
         routes.Delete(Start + StandaloneRequests.AnyPath, ForwardAsync);

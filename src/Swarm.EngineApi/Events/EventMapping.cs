@@ -3,14 +3,14 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Systems;
 using Swarm.Store;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>Converts changes of stored objects into Docker's events. Pure.</summary>
-internal static class EventDescriber
+internal static class EventMapping
 {
     /// <summary>The kinds of objects that have events.</summary>
     public static readonly ObjectKind[] Kinds =

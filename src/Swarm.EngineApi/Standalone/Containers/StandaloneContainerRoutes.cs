@@ -4,13 +4,14 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Net.Http.Headers;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Standalone.Systems;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>The routes of containers. Most requests go to the engine of their container.</summary>
-internal static class ContainerRoutes
+internal static class StandaloneContainerRoutes
 {
     private const string Start = "/containers/";
 

@@ -4,7 +4,6 @@ using System.Text.Json.Nodes;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -12,7 +11,7 @@ namespace Swarm.EngineApi.Networks;
 /// Reads the networks of the node's Docker Engine. Containers join a network of the cluster through a network of the engine, which users do
 /// not need to see.
 /// </summary>
-internal static class EngineNetworks
+internal static class LocalNetworks
 {
     /// <summary>Gets the networks of the engine.</summary>
     /// <param name="request">The request.</param>
@@ -79,7 +78,7 @@ internal static class EngineNetworks
         }
 
         JsonObject network = JsonObject.Create(found.RootElement.Clone())!;
-        (network["Scope"], network["Driver"]) = (NetworkMapping.Scope, NetworkObjects.Overlay);
+        (network["Scope"], network["Driver"]) = (NetworkResourceMapping.Scope, NetworkObjects.Overlay);
         network["Ingress"] = GetText(found.RootElement, "Name") == NetworkObjects.Ingress;
         using JsonDocument changed = JsonDocument.Parse(network.ToJsonString());
         return changed.RootElement.Clone();

@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Objects;
 using Swarm.Orchestration;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -10,7 +10,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.EngineApi.Networks;
 
 /// <summary>Finds the nodes and services in a network, for <c>docker network inspect --verbose</c>.</summary>
-internal static class NetworkContent
+internal static class NetworkMembers
 {
     /// <summary>Finds the nodes with tasks in a network.</summary>
     public static List<DockerNetworkPeer> GetPeers(IStoreReader state, string networkId) =>

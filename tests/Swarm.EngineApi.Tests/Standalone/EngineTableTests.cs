@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.EngineApi.Standalone;
 using Swarm.EngineApi.Standalone.Containers;
+using Swarm.EngineApi.Standalone.Engines;
 using static Swarm.EngineApi.Tests.Standalone.Samples;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
-public sealed class ClusterStateTests
+public sealed class EngineTableTests
 {
-    private readonly ClusterState _state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
+    private readonly EngineTable _state = Cluster(PlacementStrategy.Spread, Engine("node-1"), Engine("node-2"));
 
     [Fact]
     public void Find_EachFormOfReference_FindsTheContainer()
@@ -119,7 +119,7 @@ public sealed class ClusterStateTests
     [InlineData("node!=node-2")]
     public void FindByConstraint_LabelsAndProperties_FindTheEngine(string constraint)
     {
-        ClusterState state = Cluster(PlacementStrategy.Spread, Engine("node-1", "storage=ssd"), Engine("node-2", "storage=disk"));
+        EngineTable state = Cluster(PlacementStrategy.Spread, Engine("node-1", "storage=ssd"), Engine("node-2", "storage=disk"));
 
         Assert.Equal(["id-of-node-1"], state.FindByConstraint(PlacementExpression.Parse("constraint", constraint)).Engines);
     }

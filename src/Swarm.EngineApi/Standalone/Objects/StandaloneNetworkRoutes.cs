@@ -2,13 +2,14 @@
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
 /// <summary>The routes of networks. A network connects containers of one engine.</summary>
-internal static class NetworkRoutes
+internal static class StandaloneNetworkRoutes
 {
     /// <summary>The start of the path of a network.</summary>
     public const string Start = "/networks/";
@@ -17,7 +18,7 @@ internal static class NetworkRoutes
     {
         routes.Get("/networks", ListAsync);
         routes.Post(Start + "create", CreateAsync);
-        routes.Post(Start + "prune", static request => ContainerRoutes.PruneAsync(request, Start + "prune"));
+        routes.Post(Start + "prune", static request => StandaloneContainerRoutes.PruneAsync(request, Start + "prune"));
         routes.Get(Start + StandaloneRequests.AnyPath, InspectAsync);
         routes.Post(Start + StandaloneRequests.AnyPath, ConnectAsync);
         routes.Delete(Start + StandaloneRequests.AnyPath, RemoveAsync);

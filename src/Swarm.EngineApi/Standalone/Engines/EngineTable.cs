@@ -2,18 +2,17 @@
 using Swarm.Api;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Containers;
-using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.EngineApi.Standalone;
+namespace Swarm.EngineApi.Standalone.Engines;
 
 /// <summary>
 /// The engines of the cluster and their containers. Finds containers, keeps their names unique, and selects engines. Deterministic. Not
 /// thread-safe.
 /// </summary>
 /// <param name="placer">Selects engines. It must be empty.</param>
-internal sealed class ClusterState(ContainerPlacer placer)
+internal sealed class EngineTable(ContainerPlacer placer)
 {
     private readonly SortedDictionary<string, KnownEngine> _engines = new(StringComparer.Ordinal);
     private readonly HashSet<string> _reservedNames = new(StringComparer.Ordinal);

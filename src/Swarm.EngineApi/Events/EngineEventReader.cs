@@ -6,11 +6,11 @@ using System.Text.Json.Nodes;
 using Swarm.Core;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
-using Swarm.EngineApi.Standalone;
 using Swarm.Runtime;
 
-namespace Swarm.EngineApi.Streams;
+namespace Swarm.EngineApi.Events;
 
 /// <summary>An event of the Docker Engine.</summary>
 /// <param name="Time">The time in nanoseconds since 1970.</param>
@@ -22,7 +22,7 @@ internal readonly record struct EngineEvent(long Time, ReadOnlyMemory<byte> Json
 /// <param name="version">The version of the API that the client uses.</param>
 /// <param name="filters">The filters of the client as JSON. The engine also evaluates them.</param>
 /// <param name="time">The clock for new attempts.</param>
-internal sealed class EngineEvents(INodeEngine engine, ApiVersion version, string filters, TimeProvider time)
+internal sealed class EngineEventReader(INodeEngine engine, ApiVersion version, string filters, TimeProvider time)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
@@ -102,7 +102,7 @@ internal sealed class EngineEvents(INodeEngine engine, ApiVersion version, strin
         attributes["type"] = NetworkObjects.Overlay;
         string id = e["Actor"].GetText("ID");
         using JsonDocument? network = await engine.GetAsync($"/networks/{id}", cancellationToken);
-        e["Actor"]!["ID"] = network is null ? id : EngineNetworks.GetClusterNetworkId(network.RootElement) ?? id;
+        e["Actor"]!["ID"] = network is null ? id : LocalNetworks.GetClusterNetworkId(network.RootElement) ?? id;
         return JsonFields.WriteText(e);
     }
 

@@ -2,12 +2,13 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 
-namespace Swarm.EngineApi.Mapping;
+namespace Swarm.EngineApi.Networks;
 
 /// <summary>Converts networks for the routes of networks.</summary>
-internal static class NetworkMapping
+internal static class NetworkResourceMapping
 {
     /// <summary>The scope of the cluster's networks.</summary>
     public const string Scope = "swarm";

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Client;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
 using Swarm.Hosting;
 using Swarm.Manager;
@@ -12,7 +13,7 @@ namespace Swarm.EngineApi;
 /// their state. Thread-safe.
 /// </summary>
 /// <param name="node">The node.</param>
-internal sealed class NodeAccess(SwarmNode node)
+internal sealed class ClusterAccess(SwarmNode node)
 {
     private readonly Control.ControlClient _control = new(node.Client.Invoker);
 
