@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 
 namespace Swarm.EngineApi.Http;
 
@@ -54,4 +56,16 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
     private static int ParseNumber(string digits) => digits.Length == 0 ? 0
         : int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int number) ? number
         : int.MaxValue;
+}
+
+/// <summary>Separates versions in paths from other names that start with the letter v, for example <c>/volumes</c>.</summary>
+internal sealed class ApiVersionConstraint : IRouteConstraint
+{
+    /// <summary>The name of this constraint in route patterns.</summary>
+    public const string Name = "dockerversion";
+
+    /// <inheritdoc/>
+    public bool Match(
+        HttpContext? httpContext, IRouter? route, string routeKey, RouteValueDictionary values, RouteDirection routeDirection) =>
+        values[routeKey] is string { Length: > 0 } text && text.All(static c => char.IsAsciiDigit(c) || c == '.');
 }

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Networks;
-using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Services.Specs;
 
@@ -74,91 +72,4 @@ internal sealed record DockerNetworkAttachmentConfig
 
     [OmitEmpty]
     public Dictionary<string, string>? DriverOpts { get; set; }
-}
-
-/// <summary>The connection of a task to a network.</summary>
-internal sealed record DockerNetworkAttachment
-{
-    public DockerAttachedNetwork Network { get; set; } = new();
-
-    [OmitEmpty]
-    public List<string>? Addresses { get; set; }
-}
-
-/// <summary>A network, in the form that only tasks contain.</summary>
-internal sealed record DockerAttachedNetwork
-{
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
-    public DockerAttachedNetworkSpec Spec { get; set; } = new();
-
-    public DockerDriver DriverState { get; set; } = new();
-
-    [JsonPropertyName("IPAMOptions")]
-    [OmitEmpty]
-    public DockerAttachedIpam? IpamOptions { get; set; }
-}
-
-/// <summary>The desired state of a network, in the form that only tasks contain.</summary>
-internal sealed record DockerAttachedNetworkSpec
-{
-    [OmitEmpty]
-    public string Name { get; set; } = "";
-
-    public Dictionary<string, string>? Labels { get; set; }
-
-    [OmitEmpty]
-    public DockerDriver? DriverConfiguration { get; set; }
-
-    [JsonPropertyName("IPv6Enabled")]
-    [OmitEmpty]
-    public bool Ipv6Enabled { get; set; }
-
-    [OmitEmpty]
-    public bool Internal { get; set; }
-
-    [OmitEmpty]
-    public bool Attachable { get; set; }
-
-    [OmitEmpty]
-    public bool Ingress { get; set; }
-
-    [JsonPropertyName("IPAMOptions")]
-    [OmitEmpty]
-    public DockerAttachedIpam? IpamOptions { get; set; }
-
-    [OmitEmpty]
-    public DockerNetworkSource? ConfigFrom { get; set; }
-
-    [OmitEmpty]
-    public string Scope { get; set; } = "";
-}
-
-/// <summary>The addresses of a network, in the form that only tasks contain.</summary>
-internal sealed record DockerAttachedIpam
-{
-    public DockerDriver Driver { get; set; } = new();
-
-    [OmitEmpty]
-    public List<DockerAttachedSubnet>? Configs { get; set; }
-}
-
-/// <summary>A subnet of a network, in the form that only tasks contain.</summary>
-internal sealed record DockerAttachedSubnet
-{
-    [OmitEmpty]
-    public string Subnet { get; set; } = "";
-
-    [OmitEmpty]
-    public string Range { get; set; } = "";
-
-    [OmitEmpty]
-    public string Gateway { get; set; } = "";
 }

@@ -96,3 +96,9 @@ internal static class ConditionFinder
         return [id, id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..], .. tags, .. names];
     }
 }
+
+/// <summary>A condition of a new container, and the engines that meet it.</summary>
+/// <param name="Text">The condition for error texts, for example <c>constraint storage==ssd</c>.</param>
+/// <param name="IsPreference">True if the container can also run on other engines.</param>
+/// <param name="Engines">The ids of the engines.</param>
+internal sealed record EngineCondition(string Text, bool IsPreference, IReadOnlySet<string> Engines);

@@ -76,3 +76,23 @@ internal static class ContainerFinder
         }
     }
 }
+
+/// <summary>A container and its engine.</summary>
+/// <param name="Address">The address of the engine.</param>
+/// <param name="Engine">The engine.</param>
+/// <param name="IsReady">False if the engine is gone. Then the container can be in another state than its record says.</param>
+/// <param name="Container">The container.</param>
+internal sealed record FoundContainer(string Address, EngineDetails Engine, bool IsReady, ContainerRecord Container)
+{
+    /// <summary>Gets the name in the cluster, for example <c>node-1/web</c>.</summary>
+    public string FullName => $"{Engine.Name}/{Container.Name}";
+}
+
+/// <summary>Reserves the name of a container until the container exists. Then no other request can use the name.</summary>
+/// <param name="cluster">The engines.</param>
+/// <param name="name">The name. Empty if the engine selects it.</param>
+internal sealed class NameReservation(StandaloneCluster cluster, string name) : IDisposable
+{
+    /// <inheritdoc/>
+    public void Dispose() => cluster.Change(state => state.ReleaseName(name));
+}

@@ -169,3 +169,16 @@ internal sealed class CreateBody
             : throw EngineApiException.BadRequest($"invalid label {label}: use a list, for example [\"storage==ssd\"]");
     }
 }
+
+/// <summary>The kinds of objects that a new container can use. They exist on one engine, so the container must run there, too.</summary>
+internal enum ReferenceKind
+{
+    /// <summary>A container: its network, its processes, its volumes, or a link to it.</summary>
+    Container,
+
+    /// <summary>A network that a user created.</summary>
+    Network,
+
+    /// <summary>A volume with a name.</summary>
+    Volume,
+}

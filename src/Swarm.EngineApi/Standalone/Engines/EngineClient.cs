@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net.Http.Headers;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
@@ -94,4 +98,61 @@ internal sealed class EngineClient(EngineLink link, TimeProvider time)
             throw link.CreateError(e);
         }
     }
+}
+
+/// <summary>A request to an engine.</summary>
+/// <param name="Method">The method.</param>
+/// <param name="Path">The path and query without a version.</param>
+internal sealed record EngineCall(HttpMethod Method, string Path)
+{
+    /// <summary>Gets the body. Null if there is none.</summary>
+    public HttpContent? Content { get; init; }
+
+    /// <summary>Gets the version of the API that the client uses. Null: the newest that the engine supports.</summary>
+    public ApiVersion? Version { get; init; }
+
+    /// <summary>Gets the credentials for a registry, as the client sent them. Empty if there are none.</summary>
+    public string RegistryCredentials { get; init; } = "";
+
+    /// <summary>Creates a GET request with the newest version.</summary>
+    public static EngineCall Get(string path) => new(HttpMethod.Get, path);
+
+    /// <summary>Creates a body with JSON.</summary>
+    public static HttpContent CreateJson(JsonNode json)
+    {
+        var content = new ReadOnlyMemoryContent(JsonFields.Write(json));
+        content.Headers.ContentType = new MediaTypeHeaderValue(EngineJson.ContentType);
+        return content;
+    }
+
+    /// <summary>Escapes the name of an object for a path. Names of images contain slashes.</summary>
+    public static string Escape(string name) => string.Join('/', name.Split('/').Select(Uri.EscapeDataString));
+}
+
+/// <summary>The complete response of an engine.</summary>
+/// <param name="Status">The HTTP status.</param>
+/// <param name="ContentType">The type of the body. Empty if there is none.</param>
+/// <param name="Body">The body.</param>
+internal sealed record EngineReply(int Status, string ContentType, ReadOnlyMemory<byte> Body)
+{
+    /// <summary>Gets whether the engine did what the request says.</summary>
+    public bool IsSuccess => Status is >= 200 and < 400;
+
+    /// <summary>Gets whether the engine does not have the object of the request.</summary>
+    public bool IsNotFound => Status == StatusCodes.Status404NotFound;
+
+    /// <summary>Gets the body of a successful response.</summary>
+    /// <exception cref="EngineApiException">The engine returned an error. The client gets the same error.</exception>
+    public JsonNode GetResult() => IsSuccess && JsonFields.Parse(Body.Span) is { } json
+        ? json
+        : throw CreateError();
+
+    /// <summary>Creates the error with the text of the engine.</summary>
+    public EngineApiException CreateError() => new(
+        IsSuccess ? StatusCodes.Status502BadGateway : Status,
+        JsonFields.Parse(Body.Span).GetText("message") is { Length: > 0 } text ? text : $"the Docker Engine returned the status {Status}");
+
+    /// <summary>Sends the response to the client.</summary>
+    public Task SendToAsync(EngineRequest request) =>
+        Body.IsEmpty ? request.WriteEmptyAsync(Status) : request.WriteAsync(Body, ContentType, Status);
 }

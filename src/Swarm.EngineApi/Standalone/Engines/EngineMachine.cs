@@ -80,3 +80,29 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
         Failed(now, problem);
     }
 }
+
+/// <summary>The next step for an engine.</summary>
+internal enum EngineAction
+{
+    /// <summary>Do nothing until the next action is due.</summary>
+    Wait,
+
+    /// <summary>Connect: read the description and the containers of the engine, and follow its events.</summary>
+    Connect,
+
+    /// <summary>Check that the engine still responds.</summary>
+    Check,
+}
+
+/// <summary>The state of an engine.</summary>
+internal enum EngineState
+{
+    /// <summary>The engine has not responded yet.</summary>
+    Pending,
+
+    /// <summary>The engine responds.</summary>
+    Ready,
+
+    /// <summary>The engine does not respond, or it cannot be used.</summary>
+    Gone,
+}

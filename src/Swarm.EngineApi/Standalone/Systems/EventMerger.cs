@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
@@ -76,4 +77,30 @@ internal static class EventMerger
     }
 
     private sealed record EngineStream(EngineMember Member, EngineEventReader Events, Stream? First);
+}
+
+/// <summary>Adds the engine to its events, as the first Swarm did.</summary>
+internal static class EventLine
+{
+    /// <summary>Changes an event.</summary>
+    /// <param name="line">The event as JSON text.</param>
+    /// <param name="engine">The engine that sent it.</param>
+    /// <returns>The event with a line end.</returns>
+    public static ReadOnlyMemory<byte> Change(ReadOnlySpan<byte> line, EngineDetails engine)
+    {
+        JsonNode message = JsonFields.Parse(line) ?? new JsonObject();
+        if (message.Get("Actor") is JsonObject actor)
+        {
+            if (actor["Attributes"] is not JsonObject attributes)
+            {
+                actor["Attributes"] = attributes = new JsonObject();
+            }
+
+            attributes["node.id"] = engine.Id;
+            attributes["node.ip"] = engine.IpAddress;
+            attributes["node.name"] = engine.Name;
+        }
+
+        return JsonFields.Write(message);
+    }
 }
