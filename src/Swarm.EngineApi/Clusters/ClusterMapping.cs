@@ -22,7 +22,7 @@ internal static class ClusterMapping
         return new DockerSwarm
         {
             Id = cluster.Id,
-            Version = ObjectMapping.ToVersion(cluster.Meta),
+            Version = new() { Index = cluster.Meta?.Version?.Index ?? 0 },
             CreatedAt = GoTime.Format(cluster.Meta?.CreatedAt),
             UpdatedAt = GoTime.Format(cluster.Meta?.UpdatedAt),
             Spec = ToDocker(cluster.Spec ?? new ClusterSpec()),
@@ -115,13 +115,13 @@ internal static class ClusterMapping
         }
 
         target.ForceRotate = authority.ForceRotate == 0 ? target.ForceRotate : authority.ForceRotate;
-        target.ExternalCas.Add(Items.Of(authority.ExternalCas).Select(static external => new ExternalCA
+        target.ExternalCas.Add((authority.ExternalCas ?? []).Select(static external => new ExternalCA
         {
             Protocol = external.Protocol.Equals("cfssl", StringComparison.OrdinalIgnoreCase)
                 ? ExternalCA.Types.CAProtocol.Cfssl
                 : throw EngineApiException.BadRequest($"invalid protocol: \"{external.Protocol}\""),
             Url = external.Url,
-            Options = { Items.Of(external.Options) },
+            Options = { external.Options ?? [] },
             CaCert = ByteString.CopyFromUtf8(external.CaCert),
         }));
     }
@@ -129,7 +129,7 @@ internal static class ClusterMapping
     private static DockerSwarmSpec ToDocker(ClusterSpec spec) => new()
     {
         Name = spec.Annotations?.Name ?? "",
-        Labels = Items.Copy(spec.Annotations?.Labels),
+        Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
         Orchestration = new DockerOrchestrationConfig
         {
             TaskHistoryRetentionLimit = spec.Orchestration?.TaskHistoryRetentionLimit ?? SwarmDefaults.TaskHistoryRetentionLimit,

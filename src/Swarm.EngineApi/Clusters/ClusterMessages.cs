@@ -6,17 +6,8 @@ using Swarm.EngineApi.Objects;
 namespace Swarm.EngineApi.Clusters;
 
 /// <summary>A cluster. The description of a node contains it without join tokens.</summary>
-internal sealed record DockerSwarm
+internal sealed record DockerSwarm : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerSwarmSpec Spec { get; set; } = new();
 
     [JsonPropertyName("TLSInfo")]
@@ -97,28 +88,24 @@ internal sealed record DockerDispatcherConfig
 }
 
 /// <summary>The settings of the certificate authority.</summary>
+[OmitEmpty]
 internal sealed record DockerCaConfig
 {
     /// <summary>Gets or sets the validity period of node certificates in nanoseconds.</summary>
-    [OmitEmpty]
     public long NodeCertExpiry { get; set; }
 
-    [OmitEmpty]
     [JsonPropertyName("ExternalCAs")]
     public List<DockerExternalCa>? ExternalCas { get; set; }
 
     /// <summary>Gets or sets a new root certificate. Responses do not contain it.</summary>
-    [OmitEmpty]
     [JsonPropertyName("SigningCACert")]
     public string SigningCaCert { get; set; } = "";
 
     /// <summary>Gets or sets the key of the new root certificate. Responses do not contain it.</summary>
-    [OmitEmpty]
     [JsonPropertyName("SigningCAKey")]
     public string SigningCaKey { get; set; } = "";
 
     /// <summary>Gets or sets a counter. A new value replaces the root certificate.</summary>
-    [OmitEmpty]
     public ulong ForceRotate { get; set; }
 }
 

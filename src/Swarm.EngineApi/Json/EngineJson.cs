@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
+using System.Collections;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Swarm.EngineApi.Http;
@@ -10,10 +11,7 @@ namespace Swarm.EngineApi.Json;
 /// Reads and writes the JSON texts of the Engine API. The output has the same bytes as Docker's output: order of the properties, escapes,
 /// and a line end.
 /// </summary>
-/// <remarks>
-/// Each group of messages has its own <see cref="System.Text.Json.Serialization.JsonSerializerContext"/> in the folder <c>Messages</c>.
-/// Add the context to <see cref="Options"/>.
-/// </remarks>
+/// <remarks>Add each new request or response to <see cref="DockerJson"/>.</remarks>
 internal static class EngineJson
 {
     /// <summary>The content type of requests and responses. Clients compare it, so it has no character set.</summary>
@@ -23,18 +21,17 @@ internal static class EngineJson
     private static readonly JsonWriterOptions HtmlText = new() { Encoder = GoJsonEncoder.Html, SkipValidation = true };
 
     /// <summary>Gets the options for all messages.</summary>
-    public static JsonSerializerOptions Options { get; } =
-        CreateOptions(CommonJson.Default, ClusterJson.Default, ServiceJson.Default, ObjectJson.Default, SystemJson.Default);
+    public static JsonSerializerOptions Options { get; } = CreateOptions(DockerJson.Default);
 
     /// <summary>Creates options for messages.</summary>
     /// <param name="types">The contexts of the messages.</param>
-    public static JsonSerializerOptions CreateOptions(params IJsonTypeInfoResolver[] types)
+    public static JsonSerializerOptions CreateOptions(IJsonTypeInfoResolver types)
     {
         var options = new JsonSerializerOptions
         {
             Encoder = GoJsonEncoder.Plain,
             PropertyNameCaseInsensitive = true,
-            TypeInfoResolver = JsonTypeInfoResolver.Combine(types).WithAddedModifier(OmitEmptyAttribute.Apply),
+            TypeInfoResolver = types.WithAddedModifier(OmitEmptyAttribute.Apply).WithAddedModifier(RemoveNullItems),
             Converters =
             {
                 new GoTextConverter(),
@@ -91,4 +88,22 @@ internal static class EngineJson
     }
 
     private static JsonTypeInfo<T> TypeOf<T>() => (JsonTypeInfo<T>)Options.GetTypeInfo(typeof(T));
+
+    // Clients can send null in place of an object in a list. So the lists of received messages never contain null.
+    private static void RemoveNullItems(JsonTypeInfo type)
+    {
+        if (type is { Kind: JsonTypeInfoKind.Enumerable, ElementType: { IsClass: true, IsGenericType: false } })
+        {
+            type.OnDeserialized = static list =>
+            {
+                var items = (IList)list;
+                if (items.Contains(null))
+                {
+                    object[] kept = [.. items.OfType<object>()];
+                    items.Clear();
+                    Array.ForEach(kept, item => items.Add(item));
+                }
+            };
+        }
+    }
 }

@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections;
+using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
 
 namespace Swarm.EngineApi.Json;
 
 /// <summary>
 /// Leaves a property out of the JSON text if it is empty, as Go does with the option <c>omitempty</c>: null, false, 0, an empty text, or a
-/// collection without items. A nullable number is empty only if it is null. Objects are empty only if they are null.
+/// collection without items. A nullable number is empty only if it is null. Objects are empty only if they are null. On a class, it
+/// applies to all properties.
 /// </summary>
-[AttributeUsage(AttributeTargets.Property)]
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Property)]
 internal sealed class OmitEmptyAttribute : Attribute
 {
     /// <summary>Applies the attributes of a type. Use it as a modifier of a type resolver.</summary>
@@ -16,7 +18,7 @@ internal sealed class OmitEmptyAttribute : Attribute
     {
         foreach (JsonPropertyInfo property in type.Properties)
         {
-            if (property.AttributeProvider?.IsDefined(typeof(OmitEmptyAttribute), inherit: false) == true)
+            if (IsDefinedOn(type.Type) || IsDefinedOn(property.AttributeProvider))
             {
                 property.ShouldSerialize = Nullable.GetUnderlyingType(property.PropertyType) is null
                     ? static (_, value) => HasContent(value)
@@ -24,6 +26,8 @@ internal sealed class OmitEmptyAttribute : Attribute
             }
         }
     }
+
+    private static bool IsDefinedOn(ICustomAttributeProvider? member) => member?.IsDefined(typeof(OmitEmptyAttribute), inherit: false) == true;
 
     private static bool HasContent(object? value) => value switch
     {

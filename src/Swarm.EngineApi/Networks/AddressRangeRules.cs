@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -17,7 +16,7 @@ internal static class AddressRangeRules
     /// <exception cref="EngineApiException">A range is not valid. The text contains all problems.</exception>
     public static void Check(DockerAddressManagement? ipam, bool hasIpv6)
     {
-        string[] problems = [.. Items.Of(ipam?.Config).SelectMany(range => FindProblems(range, hasIpv6))];
+        string[] problems = [.. (ipam?.Config ?? []).SelectMany(range => FindProblems(range, hasIpv6))];
         if (problems.Length > 0)
         {
             string list = problems.Length == 1 ? problems[0] : "* " + string.Join("\n* ", problems);
@@ -48,7 +47,7 @@ internal static class AddressRangeRules
             problems.Add($"invalid gateway {range.Gateway}: {gateway}");
         }
 
-        foreach ((string name, string address) in Items.Of(range.AuxiliaryAddresses).OrderBy(static a => a.Key, StringComparer.Ordinal))
+        foreach ((string name, string address) in (range.AuxiliaryAddresses ?? []).OrderBy(static a => a.Key, StringComparer.Ordinal))
         {
             if (FindAddressProblem(address, subnet) is { } problem)
             {

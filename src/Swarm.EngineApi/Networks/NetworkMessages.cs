@@ -70,20 +70,17 @@ internal sealed record DockerAddressManagement
 }
 
 /// <summary>An address range of a network.</summary>
+[OmitEmpty]
 internal sealed record DockerAddressRange
 {
-    [OmitEmpty]
     public string Subnet { get; set; } = "";
 
     [JsonPropertyName("IPRange")]
-    [OmitEmpty]
     public string IpRange { get; set; } = "";
 
-    [OmitEmpty]
     public string Gateway { get; set; } = "";
 
     /// <summary>Gets or sets the addresses that no task gets, by name.</summary>
-    [OmitEmpty]
     public Dictionary<string, string>? AuxiliaryAddresses { get; set; }
 }
 

@@ -43,7 +43,7 @@ internal static class NetworkResourceMapping
         var spec = new NetworkSpec
         {
             Annotations = ObjectMapping.ToAnnotations(request.Name, request.Labels),
-            DriverConfig = new Driver { Name = request.Driver, Options = { Items.Of(request.Options) } },
+            DriverConfig = new Driver { Name = request.Driver, Options = { request.Options ?? [] } },
             Ipv6Enabled = request.EnableIpv6 ?? false,
             Internal = request.Internal,
             Attachable = request.Attachable,
@@ -56,9 +56,9 @@ internal static class NetworkResourceMapping
                 Driver = new Driver
                 {
                     Name = ipam.Driver.Length > 0 ? ipam.Driver : NetworkObjects.DefaultAddressDriver,
-                    Options = { Items.Of(ipam.Options) },
+                    Options = { ipam.Options ?? [] },
                 },
-                Configs = { Items.Of(ipam.Config).Select(ToConfig) },
+                Configs = { (ipam.Config ?? []).Select(ToConfig) },
             };
         }
 
@@ -91,6 +91,6 @@ internal static class NetworkResourceMapping
         Subnet = range.Subnet,
         Range = range.IpRange,
         Gateway = range.Gateway,
-        Reserved = { Items.Of(range.AuxiliaryAddresses) },
+        Reserved = { range.AuxiliaryAddresses ?? [] },
     };
 }

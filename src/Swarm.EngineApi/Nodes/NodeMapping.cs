@@ -13,16 +13,12 @@ namespace Swarm.EngineApi.Nodes;
 internal static class NodeMapping
 {
     /// <summary>Converts a node.</summary>
-    public static DockerNode ToDocker(Node node) => new()
+    public static DockerNode ToDocker(Node node) => new DockerNode
     {
-        Id = node.Id,
-        Version = ObjectMapping.ToVersion(node.Meta),
-        CreatedAt = GoTime.FormatStored(node.Meta?.CreatedAt),
-        UpdatedAt = GoTime.FormatStored(node.Meta?.UpdatedAt),
         Spec = new DockerNodeSpec
         {
             Name = node.Spec?.Annotations?.Name ?? "",
-            Labels = Items.Copy(node.Spec?.Annotations?.Labels),
+            Labels = ObjectMapping.CopyMap(node.Spec?.Annotations?.Labels),
             Role = EnumText.Write(node.Spec?.DesiredRole ?? NodeRole.Worker),
             Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
         },
@@ -41,7 +37,7 @@ internal static class NodeMapping
                 Addr = manager.Addr,
             }
             : null,
-    };
+    }.WithIdAndTimes(node);
 
     /// <summary>Converts the spec of a node.</summary>
     /// <param name="spec">The spec from the client.</param>

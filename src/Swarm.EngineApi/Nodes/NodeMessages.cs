@@ -7,17 +7,8 @@ using Swarm.EngineApi.Services.Specs;
 namespace Swarm.EngineApi.Nodes;
 
 /// <summary>A node of the cluster.</summary>
-internal sealed record DockerNode
+internal sealed record DockerNode : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerNodeSpec Spec { get; set; } = new();
 
     public DockerNodeDescription Description { get; set; } = new();
@@ -68,43 +59,37 @@ internal sealed record DockerNodeDescription
 }
 
 /// <summary>The engine of a node.</summary>
+[OmitEmpty]
 internal sealed record DockerEngineDescription
 {
-    [OmitEmpty]
     public string EngineVersion { get; set; } = "";
 
-    [OmitEmpty]
     public Dictionary<string, string>? Labels { get; set; }
 
-    [OmitEmpty]
     public List<DockerPluginDescription>? Plugins { get; set; }
 }
 
 /// <summary>A plugin of an engine.</summary>
+[OmitEmpty]
 internal sealed record DockerPluginDescription
 {
-    [OmitEmpty]
     public string Type { get; set; } = "";
 
-    [OmitEmpty]
     public string Name { get; set; } = "";
 }
 
 /// <summary>A storage plugin of a node.</summary>
+[OmitEmpty]
 internal sealed record DockerNodeStorage
 {
-    [OmitEmpty]
     public string PluginName { get; set; } = "";
 
     /// <summary>Gets or sets the id that the plugin gave to the node.</summary>
     [JsonPropertyName("NodeID")]
-    [OmitEmpty]
     public string NodeId { get; set; } = "";
 
-    [OmitEmpty]
     public long MaxVolumesPerNode { get; set; }
 
-    [OmitEmpty]
     public DockerTopology? AccessibleTopology { get; set; }
 }
 
@@ -116,29 +101,25 @@ internal sealed record DockerTopology
 }
 
 /// <summary>The state of a node.</summary>
+[OmitEmpty]
 internal sealed record DockerNodeStatus
 {
     /// <summary>Gets or sets the state: unknown, down, ready or disconnected.</summary>
-    [OmitEmpty]
     public string State { get; set; } = "";
 
-    [OmitEmpty]
     public string Message { get; set; } = "";
 
-    [OmitEmpty]
     public string Addr { get; set; } = "";
 }
 
 /// <summary>The state of a manager.</summary>
+[OmitEmpty]
 internal sealed record DockerManagerStatus
 {
-    [OmitEmpty]
     public bool Leader { get; set; }
 
     /// <summary>Gets or sets whether the leader reaches the manager: unknown, unreachable or reachable.</summary>
-    [OmitEmpty]
     public string Reachability { get; set; } = "";
 
-    [OmitEmpty]
     public string Addr { get; set; } = "";
 }

@@ -18,6 +18,23 @@ internal sealed record DockerCreated
     public string Id { get; set; } = "";
 }
 
+/// <summary>The first properties of each stored object.</summary>
+internal abstract record DockerObject
+{
+    [JsonPropertyName("ID")]
+    [JsonPropertyOrder(-1)]
+    public string Id { get; set; } = "";
+
+    [JsonPropertyOrder(-1)]
+    public DockerObjectVersion Version { get; set; } = new();
+
+    [JsonPropertyOrder(-1)]
+    public string CreatedAt { get; set; } = "";
+
+    [JsonPropertyOrder(-1)]
+    public string UpdatedAt { get; set; } = "";
+}
+
 /// <summary>The version of an object. An update must contain it.</summary>
 internal sealed record DockerObjectVersion
 {
@@ -26,27 +43,24 @@ internal sealed record DockerObjectVersion
 }
 
 /// <summary>A driver for networks, logs, secrets or volumes, and its options.</summary>
+[OmitEmpty]
 internal sealed record DockerDriver
 {
-    [OmitEmpty]
     public string Name { get; set; } = "";
 
-    [OmitEmpty]
     public Dictionary<string, string>? Options { get; set; }
 }
 
 /// <summary>The certificates that a node or the cluster uses.</summary>
+[OmitEmpty]
 internal sealed record DockerTlsInfo
 {
     /// <summary>Gets or sets the root certificates in PEM format.</summary>
-    [OmitEmpty]
     public string TrustRoot { get; set; } = "";
 
     /// <summary>Gets or sets the name of the issuer in DER format.</summary>
-    [OmitEmpty]
     public byte[]? CertIssuerSubject { get; set; }
 
     /// <summary>Gets or sets the public key of the issuer in DER format.</summary>
-    [OmitEmpty]
     public byte[]? CertIssuerPublicKey { get; set; }
 }

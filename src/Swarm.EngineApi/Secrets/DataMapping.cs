@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Secrets;
@@ -12,36 +11,28 @@ namespace Swarm.EngineApi.Secrets;
 internal static class DataMapping
 {
     /// <summary>Converts a secret, without its data.</summary>
-    public static DockerSecret ToDocker(Secret secret) => new()
+    public static DockerSecret ToDocker(Secret secret) => new DockerSecret
     {
-        Id = secret.Id,
-        Version = ObjectMapping.ToVersion(secret.Meta),
-        CreatedAt = GoTime.FormatStored(secret.Meta?.CreatedAt),
-        UpdatedAt = GoTime.FormatStored(secret.Meta?.UpdatedAt),
         Spec = new DockerSecretSpec
         {
             Name = secret.Spec?.Annotations?.Name ?? "",
-            Labels = Items.Copy(secret.Spec?.Annotations?.Labels),
+            Labels = ObjectMapping.CopyMap(secret.Spec?.Annotations?.Labels),
             Driver = ObjectMapping.ToDriver(secret.Spec?.Driver),
             Templating = ObjectMapping.ToDriver(secret.Spec?.Templating),
         },
-    };
+    }.WithIdAndTimes(secret);
 
     /// <summary>Converts a config with its data.</summary>
-    public static DockerConfig ToDocker(Config config) => new()
+    public static DockerConfig ToDocker(Config config) => new DockerConfig
     {
-        Id = config.Id,
-        Version = ObjectMapping.ToVersion(config.Meta),
-        CreatedAt = GoTime.FormatStored(config.Meta?.CreatedAt),
-        UpdatedAt = GoTime.FormatStored(config.Meta?.UpdatedAt),
         Spec = new DockerConfigSpec
         {
             Name = config.Spec?.Annotations?.Name ?? "",
-            Labels = Items.Copy(config.Spec?.Annotations?.Labels),
+            Labels = ObjectMapping.CopyMap(config.Spec?.Annotations?.Labels),
             Data = config.Spec?.Data.ToByteArray(),
             Templating = ObjectMapping.ToDriver(config.Spec?.Templating),
         },
-    };
+    }.WithIdAndTimes(config);
 
     /// <summary>Rejects a template from a client whose version has no templates. The client could not show the setting again.</summary>
     /// <param name="kind">The kind of the object: <c>secret</c> or <c>config</c>.</param>

@@ -6,17 +6,8 @@ using Swarm.EngineApi.Objects;
 namespace Swarm.EngineApi.Secrets;
 
 /// <summary>A secret. Responses do not contain its data.</summary>
-internal sealed record DockerSecret
+internal sealed record DockerSecret : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerSecretSpec Spec { get; set; } = new();
 }
 
@@ -41,17 +32,8 @@ internal sealed record DockerSecretSpec
 }
 
 /// <summary>A config.</summary>
-internal sealed record DockerConfig
+internal sealed record DockerConfig : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerConfigSpec Spec { get; set; } = new();
 }
 

@@ -28,16 +28,12 @@ internal static class ServiceMapping
 
         return new DockerService
         {
-            Id = service.Id,
-            Version = ObjectMapping.ToVersion(service.Meta),
-            CreatedAt = GoTime.FormatStored(service.Meta?.CreatedAt),
-            UpdatedAt = GoTime.FormatStored(service.Meta?.UpdatedAt),
             Spec = spec,
             PreviousSpec = service.PreviousSpec is { } previous ? ServiceSpecMapping.ToDocker(previous) : null,
             Endpoint = EndpointMapping.ToDocker(service.Endpoint),
             UpdateStatus = service.UpdateStatus is { } update ? ToDocker(update) : null,
             JobStatus = service.JobStatus is { } job ? ToDocker(job) : null,
-        };
+        }.WithIdAndTimes(service);
     }
 
     /// <summary>Converts the numbers of the tasks of a service.</summary>

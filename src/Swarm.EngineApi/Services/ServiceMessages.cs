@@ -7,17 +7,8 @@ using Swarm.EngineApi.Services.Specs;
 namespace Swarm.EngineApi.Services;
 
 /// <summary>A service, as clients read it.</summary>
-internal sealed record DockerService
+internal sealed record DockerService : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerServiceSpec Spec { get; set; } = new();
 
     [OmitEmpty]
@@ -64,18 +55,15 @@ internal sealed record DockerServiceSpec
 }
 
 /// <summary>The mode of a service. At most one property is set. Without a mode, the service has one replica.</summary>
+[OmitEmpty]
 internal sealed record DockerServiceMode
 {
-    [OmitEmpty]
     public DockerReplicatedService? Replicated { get; set; }
 
-    [OmitEmpty]
     public DockerGlobalService? Global { get; set; }
 
-    [OmitEmpty]
     public DockerReplicatedJob? ReplicatedJob { get; set; }
 
-    [OmitEmpty]
     public DockerGlobalJob? GlobalJob { get; set; }
 }
 
@@ -90,12 +78,11 @@ internal sealed record DockerReplicatedService
 internal sealed record DockerGlobalService;
 
 /// <summary>Runs tasks until a number of them has completed.</summary>
+[OmitEmpty]
 internal sealed record DockerReplicatedJob
 {
-    [OmitEmpty]
     public ulong? MaxConcurrent { get; set; }
 
-    [OmitEmpty]
     public ulong? TotalCompletions { get; set; }
 }
 
@@ -122,18 +109,15 @@ internal sealed record DockerUpdateConfig
 }
 
 /// <summary>The progress of an update or rollback.</summary>
+[OmitEmpty]
 internal sealed record DockerUpdateStatus
 {
-    [OmitEmpty]
     public string State { get; set; } = "";
 
-    [OmitEmpty]
     public string StartedAt { get; set; } = "";
 
-    [OmitEmpty]
     public string CompletedAt { get; set; } = "";
 
-    [OmitEmpty]
     public string Message { get; set; } = "";
 }
 

@@ -2,7 +2,6 @@
 using Microsoft.AspNetCore.Http;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Services.Specs;
@@ -20,7 +19,7 @@ internal static class ServiceNetworks
     /// <exception cref="EngineApiException">The cluster has no such network.</exception>
     public static async Task ResolveAsync(EngineRequest request, IStoreReader state, DockerServiceSpec spec)
     {
-        foreach (DockerNetworkAttachmentConfig network in Items.Of(spec.TaskTemplate.Networks).Concat(Items.Of(spec.Networks)))
+        foreach (DockerNetworkAttachmentConfig network in (spec.TaskTemplate.Networks ?? []).Concat(spec.Networks ?? []))
         {
             network.Target = ClusterObjects.TryFind<Network>(state, "network", network.Target)?.Id
                 ?? throw await RejectAsync(request, network.Target);

@@ -18,12 +18,8 @@ internal static class TaskMapping
     /// <summary>Converts a task.</summary>
     /// <param name="task">The stored task.</param>
     /// <param name="slot">The tasks of its slot. They show why the previous task failed. Empty: only the reason of the task itself.</param>
-    public static DockerTask ToDocker(ApiTask task, params IEnumerable<ApiTask> slot) => new()
+    public static DockerTask ToDocker(ApiTask task, params IEnumerable<ApiTask> slot) => new DockerTask
     {
-        Id = task.Id,
-        Version = ObjectMapping.ToVersion(task.Meta),
-        CreatedAt = GoTime.FormatStored(task.Meta?.CreatedAt),
-        UpdatedAt = GoTime.FormatStored(task.Meta?.UpdatedAt),
         Name = task.Annotations?.Name ?? "",
         Labels = ObjectMapping.GetUserLabels(task.Annotations?.Labels),
         Spec = TaskSpecMapping.ToDockerTask(task.Spec ?? new TaskSpec()),
@@ -37,7 +33,7 @@ internal static class TaskMapping
         JobIteration = task.JobIteration is { } run ? new DockerObjectVersion { Index = run.Index } : null,
         Volumes = task.Volumes.Count == 0 ? null : [.. task.Volumes.Select(static v =>
             new DockerVolumeAttachment { Id = v.Id, Source = v.Source, Target = v.Target })],
-    };
+    }.WithIdAndTimes(task);
 
     private static DockerTaskStatus ToDocker(TaskStatus status, string error) => new()
     {
@@ -73,21 +69,17 @@ internal static class AttachmentMapping
         Addresses = [.. stored.Addresses],
     };
 
-    private static DockerAttachedNetwork ToDocker(Network network) => new()
+    private static DockerAttachedNetwork ToDocker(Network network) => new DockerAttachedNetwork
     {
-        Id = network.Id,
-        Version = ObjectMapping.ToVersion(network.Meta),
-        CreatedAt = GoTime.FormatStored(network.Meta?.CreatedAt),
-        UpdatedAt = GoTime.FormatStored(network.Meta?.UpdatedAt),
         Spec = ToDocker(network.Spec ?? new NetworkSpec(), network.IsIngress()),
         DriverState = ObjectMapping.ToDriver(network.DriverState) ?? new DockerDriver(),
         IpamOptions = ToDocker(network.Ipam),
-    };
+    }.WithIdAndTimes(network);
 
     private static DockerAttachedNetworkSpec ToDocker(NetworkSpec spec, bool isIngress) => new()
     {
         Name = spec.Annotations?.Name ?? "",
-        Labels = Items.Copy(spec.Annotations?.Labels),
+        Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
         DriverConfiguration = ObjectMapping.ToDriver(spec.DriverConfig),
         Ipv6Enabled = spec.Ipv6Enabled,
         Internal = spec.Internal,

@@ -8,17 +8,8 @@ using Swarm.EngineApi.Services.Specs;
 namespace Swarm.EngineApi.Tasks;
 
 /// <summary>A task, as clients read it.</summary>
-internal sealed record DockerTask
+internal sealed record DockerTask : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     [OmitEmpty]
     public string Name { get; set; } = "";
 
@@ -96,16 +87,14 @@ internal sealed record DockerPortStatus
 }
 
 /// <summary>The cluster volume that was selected for a mount of a task.</summary>
+[OmitEmpty]
 internal sealed record DockerVolumeAttachment
 {
     [JsonPropertyName("ID")]
-    [OmitEmpty]
     public string Id { get; set; } = "";
 
-    [OmitEmpty]
     public string Source { get; set; } = "";
 
-    [OmitEmpty]
     public string Target { get; set; } = "";
 }
 
@@ -119,17 +108,8 @@ internal sealed record DockerNetworkAttachment
 }
 
 /// <summary>A network, in the form that only tasks contain.</summary>
-internal sealed record DockerAttachedNetwork
+internal sealed record DockerAttachedNetwork : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerAttachedNetworkSpec Spec { get; set; } = new();
 
     public DockerDriver DriverState { get; set; } = new();
@@ -184,14 +164,12 @@ internal sealed record DockerAttachedIpam
 }
 
 /// <summary>A subnet of a network, in the form that only tasks contain.</summary>
+[OmitEmpty]
 internal sealed record DockerAttachedSubnet
 {
-    [OmitEmpty]
     public string Subnet { get; set; } = "";
 
-    [OmitEmpty]
     public string Range { get; set; } = "";
 
-    [OmitEmpty]
     public string Gateway { get; set; } = "";
 }

@@ -24,10 +24,6 @@ internal static class VolumeMapping
         {
             ClusterVolume = new DockerClusterVolume
             {
-                Id = volume.Id,
-                Version = ObjectMapping.ToVersion(volume.Meta),
-                CreatedAt = created,
-                UpdatedAt = GoTime.FormatStored(volume.Meta?.UpdatedAt),
                 Spec = ToDocker(volume.Spec ?? new VolumeSpec()),
                 PublishStatus = [.. volume.PublishStatus.Select(static s => new DockerPublishStatus
                 {
@@ -44,7 +40,7 @@ internal static class VolumeMapping
                         AccessibleTopology = ToDocker(info.AccessibleTopology),
                     }
                     : null,
-            },
+            }.WithIdAndTimes(volume),
 
             // Docker writes the same time here in another format.
             CreatedAt = created.Replace('T', ' ').Replace("Z", " +0000 UTC", StringComparison.Ordinal),
@@ -65,14 +61,14 @@ internal static class VolumeMapping
         {
             Annotations = ObjectMapping.ToAnnotations(request.Name, request.Labels),
             Group = sent.Group,
-            Driver = new Driver { Name = request.Driver, Options = { Items.Of(request.DriverOpts) } },
+            Driver = new Driver { Name = request.Driver, Options = { request.DriverOpts ?? [] } },
             AccessMode = sent.AccessMode is { } mode ? ToAccessMode(mode) : null,
-            Secrets = { Items.Of(sent.Secrets).Select(static s => new VolumeSecret { Key = s.Key, Secret = s.Secret }) },
+            Secrets = { (sent.Secrets ?? []).Select(static s => new VolumeSecret { Key = s.Key, Secret = s.Secret }) },
             AccessibilityRequirements = sent.AccessibilityRequirements is { } places
                 ? new TopologyRequirement
                 {
-                    Requisite = { Items.Of(places.Requisite).Select(ToTopology) },
-                    Preferred = { Items.Of(places.Preferred).Select(ToTopology) },
+                    Requisite = { (places.Requisite ?? []).Select(ToTopology) },
+                    Preferred = { (places.Preferred ?? []).Select(ToTopology) },
                 }
                 : null,
             CapacityRange = sent.CapacityRange is { } size
@@ -107,7 +103,7 @@ internal static class VolumeMapping
     private static List<DockerTopology> ToDocker(RepeatedField<Topology> places) =>
         [.. places.Select(static t => new DockerTopology { Segments = ObjectMapping.ToMap(t.Segments) })];
 
-    private static Topology ToTopology(DockerTopology place) => new() { Segments = { Items.Of(place.Segments) } };
+    private static Topology ToTopology(DockerTopology place) => new() { Segments = { place.Segments ?? [] } };
 
     private static VolumeAccessMode ToAccessMode(DockerAccessMode mode)
     {
@@ -130,7 +126,7 @@ internal static class VolumeMapping
         {
             result.Mount = new VolumeAccessMode.Types.MountVolume
             {
-                FsType = mount.FsType, MountFlags = { Items.Of(mount.MountFlags) },
+                FsType = mount.FsType, MountFlags = { mount.MountFlags ?? [] },
             };
         }
 

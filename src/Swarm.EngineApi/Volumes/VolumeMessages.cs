@@ -51,17 +51,8 @@ internal sealed record DockerVolumeUsage
 }
 
 /// <summary>The part of a volume that only cluster volumes have.</summary>
-internal sealed record DockerClusterVolume
+internal sealed record DockerClusterVolume : DockerObject
 {
-    [JsonPropertyName("ID")]
-    public string Id { get; set; } = "";
-
-    public DockerObjectVersion Version { get; set; } = new();
-
-    public string CreatedAt { get; set; } = "";
-
-    public string UpdatedAt { get; set; } = "";
-
     public DockerClusterVolumeSpec Spec { get; set; } = new();
 
     [OmitEmpty]
@@ -73,55 +64,46 @@ internal sealed record DockerClusterVolume
 }
 
 /// <summary>The settings of a cluster volume.</summary>
+[OmitEmpty]
 internal sealed record DockerClusterVolumeSpec
 {
-    [OmitEmpty]
     public string Group { get; set; } = "";
 
-    [OmitEmpty]
     public DockerAccessMode? AccessMode { get; set; }
 
-    [OmitEmpty]
     public DockerTopologyRequirement? AccessibilityRequirements { get; set; }
 
-    [OmitEmpty]
     public DockerCapacityRange? CapacityRange { get; set; }
 
-    [OmitEmpty]
     public List<DockerVolumeSecret>? Secrets { get; set; }
 
     /// <summary>Gets or sets the availability: active, pause or drain.</summary>
-    [OmitEmpty]
     public string Availability { get; set; } = "";
 }
 
 /// <summary>How tasks can use a volume at the same time.</summary>
+[OmitEmpty]
 internal sealed record DockerAccessMode
 {
     /// <summary>Gets or sets whether several nodes can use the volume: single or multi.</summary>
-    [OmitEmpty]
     public string Scope { get; set; } = "";
 
     /// <summary>Gets or sets whether several tasks can use the volume: none, readonly, onewriter or all.</summary>
-    [OmitEmpty]
     public string Sharing { get; set; } = "";
 
     /// <summary>Gets or sets the settings of a volume with a file system.</summary>
-    [OmitEmpty]
     public DockerMountVolume? MountVolume { get; set; }
 
     /// <summary>Gets or sets an empty object if the volume is a block device.</summary>
-    [OmitEmpty]
     public DockerBlockVolume? BlockVolume { get; set; }
 }
 
 /// <summary>The settings of a volume with a file system.</summary>
+[OmitEmpty]
 internal sealed record DockerMountVolume
 {
-    [OmitEmpty]
     public string FsType { get; set; } = "";
 
-    [OmitEmpty]
     public List<string>? MountFlags { get; set; }
 }
 
@@ -129,12 +111,11 @@ internal sealed record DockerMountVolume
 internal sealed record DockerBlockVolume;
 
 /// <summary>The places from which a volume must be accessible.</summary>
+[OmitEmpty]
 internal sealed record DockerTopologyRequirement
 {
-    [OmitEmpty]
     public List<DockerTopology>? Requisite { get; set; }
 
-    [OmitEmpty]
     public List<DockerTopology>? Preferred { get; set; }
 }
 
@@ -157,33 +138,28 @@ internal sealed record DockerVolumeSecret
 }
 
 /// <summary>The state of a volume on one node.</summary>
+[OmitEmpty]
 internal sealed record DockerPublishStatus
 {
     [JsonPropertyName("NodeID")]
-    [OmitEmpty]
     public string NodeId { get; set; } = "";
 
-    [OmitEmpty]
     public string State { get; set; } = "";
 
-    [OmitEmpty]
     public Dictionary<string, string>? PublishContext { get; set; }
 }
 
 /// <summary>The result of the storage plugin for a volume.</summary>
+[OmitEmpty]
 internal sealed record DockerVolumeInfo
 {
-    [OmitEmpty]
     public long CapacityBytes { get; set; }
 
-    [OmitEmpty]
     public Dictionary<string, string>? VolumeContext { get; set; }
 
     [JsonPropertyName("VolumeID")]
-    [OmitEmpty]
     public string VolumeId { get; set; } = "";
 
-    [OmitEmpty]
     public List<DockerTopology>? AccessibleTopology { get; set; }
 }
 

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using DnsConfig = Swarm.Api.ContainerSpec.Types.DNSConfig;
 using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
 using Ulimit = Swarm.Api.ContainerSpec.Types.Ulimit;
@@ -15,7 +16,7 @@ internal static class ContainerMapping
     public static DockerContainerSpec ToDocker(ContainerSpec stored) => new()
     {
         Image = stored.Image,
-        Labels = Items.Copy(stored.Labels),
+        Labels = ObjectMapping.CopyMap(stored.Labels),
         Command = [.. stored.Command],
         Args = [.. stored.Args],
         Hostname = stored.Hostname,
@@ -39,7 +40,7 @@ internal static class ContainerMapping
         Secrets = [.. stored.Secrets.Where(static s => s.File is not null).Select(ReferenceMapping.ToDocker)],
         Configs = [.. stored.Configs.Where(static c => c.File is not null || c.Runtime is not null).Select(ReferenceMapping.ToDocker)],
         Isolation = EnumText.Write(stored.Isolation),
-        Sysctls = Items.Copy(stored.Sysctls),
+        Sysctls = ObjectMapping.CopyMap(stored.Sysctls),
         CapabilityAdd = [.. stored.CapabilityAdd],
         CapabilityDrop = [.. stored.CapabilityDrop],
         Ulimits = [.. stored.Ulimits.Select(static u => new DockerUlimit { Name = u.Name, Hard = u.Hard, Soft = u.Soft })],
@@ -51,7 +52,7 @@ internal static class ContainerMapping
     public static ContainerSpec ToStored(DockerContainerSpec sent) => new()
     {
         Image = sent.Image,
-        Labels = { Items.Of(sent.Labels) },
+        Labels = { sent.Labels ?? [] },
         Command = { sent.Command ?? [] },
         Args = { sent.Args ?? [] },
         Hostname = sent.Hostname,
@@ -65,20 +66,20 @@ internal static class ContainerMapping
         Tty = sent.Tty,
         OpenStdin = sent.OpenStdin,
         ReadOnly = sent.ReadOnly,
-        Mounts = { Items.Of(sent.Mounts).Select(MountMapping.ToStored) },
+        Mounts = { (sent.Mounts ?? []).Select(MountMapping.ToStored) },
         StopGracePeriod = sent.StopGracePeriod is { } grace ? GoTime.FromNanoseconds(grace) : null,
         Healthcheck = HealthMapping.ToStored(sent.Healthcheck),
         Hosts = { sent.Hosts ?? [] },
         DnsConfig = sent.DnsConfig is { } dns
             ? new DnsConfig { Nameservers = { dns.Nameservers ?? [] }, Search = { dns.Search ?? [] }, Options = { dns.Options ?? [] } }
             : null,
-        Secrets = { Items.Of(sent.Secrets).Select(ReferenceMapping.ToStored) },
-        Configs = { Items.Of(sent.Configs).Select(ReferenceMapping.ToStored) },
+        Secrets = { (sent.Secrets ?? []).Select(ReferenceMapping.ToStored) },
+        Configs = { (sent.Configs ?? []).Select(ReferenceMapping.ToStored) },
         Isolation = EnumText.Read<Isolation>(sent.Isolation, "Isolation"),
-        Sysctls = { Items.Of(sent.Sysctls) },
+        Sysctls = { sent.Sysctls ?? [] },
         CapabilityAdd = { sent.CapabilityAdd ?? [] },
         CapabilityDrop = { sent.CapabilityDrop ?? [] },
-        Ulimits = { Items.Of(sent.Ulimits).Select(static u => new Ulimit { Name = u.Name, Hard = u.Hard, Soft = u.Soft }) },
+        Ulimits = { (sent.Ulimits ?? []).Select(static u => new Ulimit { Name = u.Name, Hard = u.Hard, Soft = u.Soft }) },
         OomScoreAdj = sent.OomScoreAdj,
     };
 }

@@ -5,129 +5,95 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>A container to run. Durations are in nanoseconds.</summary>
+[OmitEmpty]
 internal sealed record DockerContainerSpec
 {
-    [OmitEmpty]
     public string Image { get; set; } = "";
 
-    [OmitEmpty]
     public Dictionary<string, string>? Labels { get; set; }
 
-    [OmitEmpty]
     public List<string>? Command { get; set; }
 
-    [OmitEmpty]
     public List<string>? Args { get; set; }
 
-    [OmitEmpty]
     public string Hostname { get; set; } = "";
 
-    [OmitEmpty]
     public List<string>? Env { get; set; }
 
-    [OmitEmpty]
     public string Dir { get; set; } = "";
 
-    [OmitEmpty]
     public string User { get; set; } = "";
 
-    [OmitEmpty]
     public List<string>? Groups { get; set; }
 
-    [OmitEmpty]
     public DockerPrivileges? Privileges { get; set; }
 
-    [OmitEmpty]
     public bool? Init { get; set; }
 
-    [OmitEmpty]
     public string StopSignal { get; set; } = "";
 
     [JsonPropertyName("TTY")]
-    [OmitEmpty]
     public bool Tty { get; set; }
 
-    [OmitEmpty]
     public bool OpenStdin { get; set; }
 
-    [OmitEmpty]
     public bool ReadOnly { get; set; }
 
-    [OmitEmpty]
     public List<DockerMount>? Mounts { get; set; }
 
-    [OmitEmpty]
     public long? StopGracePeriod { get; set; }
 
-    [OmitEmpty]
     public DockerHealthConfig? Healthcheck { get; set; }
 
     /// <summary>Gets or sets lines for the hosts file: an address, then names.</summary>
-    [OmitEmpty]
     public List<string>? Hosts { get; set; }
 
     [JsonPropertyName("DNSConfig")]
-    [OmitEmpty]
     public DockerDnsConfig? DnsConfig { get; set; }
 
-    [OmitEmpty]
     public List<DockerSecretReference>? Secrets { get; set; }
 
-    [OmitEmpty]
     public List<DockerConfigReference>? Configs { get; set; }
 
     /// <summary>Gets or sets the isolation on Windows: <c>default</c>, <c>process</c> or <c>hyperv</c>.</summary>
-    [OmitEmpty]
     public string Isolation { get; set; } = "";
 
-    [OmitEmpty]
     public Dictionary<string, string>? Sysctls { get; set; }
 
-    [OmitEmpty]
     public List<string>? CapabilityAdd { get; set; }
 
-    [OmitEmpty]
     public List<string>? CapabilityDrop { get; set; }
 
-    [OmitEmpty]
     public List<DockerUlimit>? Ulimits { get; set; }
 
-    [OmitEmpty]
     public long OomScoreAdj { get; set; }
 }
 
 /// <summary>The health check of a container. Durations are in nanoseconds. 0 means the value of the image.</summary>
+[OmitEmpty]
 internal sealed record DockerHealthConfig
 {
-    [OmitEmpty]
     public List<string>? Test { get; set; }
 
-    [OmitEmpty]
     public long Interval { get; set; }
 
-    [OmitEmpty]
     public long Timeout { get; set; }
 
-    [OmitEmpty]
     public long StartPeriod { get; set; }
 
-    [OmitEmpty]
     public long StartInterval { get; set; }
 
-    [OmitEmpty]
     public int Retries { get; set; }
 }
 
 /// <summary>The DNS settings in a container.</summary>
+[OmitEmpty]
 internal sealed record DockerDnsConfig
 {
-    [OmitEmpty]
     public List<string>? Nameservers { get; set; }
 
-    [OmitEmpty]
     public List<string>? Search { get; set; }
 
-    [OmitEmpty]
     public List<string>? Options { get; set; }
 }
 

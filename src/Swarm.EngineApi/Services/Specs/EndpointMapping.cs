@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
@@ -41,7 +42,7 @@ internal static class EndpointMapping
         {
             Target = n.Target,
             Aliases = [.. n.Aliases],
-            DriverOpts = Items.Copy(n.DriverAttachmentOpts),
+            DriverOpts = ObjectMapping.CopyMap(n.DriverAttachmentOpts),
         })];
 
     /// <summary>Converts the requested endpoint of a service from a client.</summary>
@@ -56,7 +57,7 @@ internal static class EndpointMapping
         },
         Ports =
         {
-            Items.Of(sent.Ports).Select(static p => new PortConfig
+            (sent.Ports ?? []).Select(static p => new PortConfig
             {
                 Name = p.Name,
                 Protocol = EnumText.Read<Protocol>(p.Protocol, "Protocol"),
@@ -69,10 +70,10 @@ internal static class EndpointMapping
 
     /// <summary>Converts requests for networks from a client.</summary>
     public static IEnumerable<NetworkAttachmentConfig> ToStored(List<DockerNetworkAttachmentConfig>? sent) =>
-        Items.Of(sent).Select(static n => new NetworkAttachmentConfig
+        (sent ?? []).Select(static n => new NetworkAttachmentConfig
         {
             Target = n.Target,
             Aliases = { n.Aliases ?? [] },
-            DriverAttachmentOpts = { Items.Of(n.DriverOpts) },
+            DriverAttachmentOpts = { n.DriverOpts ?? [] },
         });
 }

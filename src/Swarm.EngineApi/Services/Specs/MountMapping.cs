@@ -37,7 +37,7 @@ internal static class MountMapping
             ? new()
             {
                 NoCopy = volume.Nocopy,
-                Labels = Items.Copy(volume.Labels),
+                Labels = ObjectMapping.CopyMap(volume.Labels),
                 Subpath = volume.Subpath,
                 DriverConfig = ObjectMapping.ToDriver(volume.DriverConfig),
             }
@@ -70,7 +70,7 @@ internal static class MountMapping
             ? new VolumeOptions
             {
                 Nocopy = volume.NoCopy,
-                Labels = { Items.Of(volume.Labels) },
+                Labels = { volume.Labels ?? [] },
                 Subpath = volume.Subpath,
                 DriverConfig = ObjectMapping.ToDriver(volume.DriverConfig),
             }

@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Services.Stored;
 
 namespace Swarm.EngineApi.Services.Specs;
@@ -51,7 +50,7 @@ internal static class PluginMapping
             Remote = sent.Remote,
             Privileges =
             {
-                Items.Of(sent.Privileges).Select(static p =>
+                (sent.Privileges ?? []).Select(static p =>
                     new PluginPrivilege { Name = p.Name, Description = p.Description, Value = { p.Value ?? [] } }),
             },
             Disabled = sent.Disabled,

@@ -61,11 +61,11 @@ internal static class PolicyMapping
         Constraints = { sent.Constraints ?? [] },
         Preferences =
         {
-            Items.Of(sent.Preferences).Where(static p => p.Spread is not null).Select(static p =>
+            (sent.Preferences ?? []).Where(static p => p.Spread is not null).Select(static p =>
                 new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = p.Spread!.SpreadDescriptor } }),
         },
         MaxReplicas = sent.MaxReplicas,
-        Platforms = { Items.Of(sent.Platforms).Select(static p => new Platform { Architecture = p.Architecture, Os = p.Os }) },
+        Platforms = { (sent.Platforms ?? []).Select(static p => new Platform { Architecture = p.Architecture, Os = p.Os }) },
     };
 
     /// <summary>Converts the settings for updates or rollbacks.</summary>

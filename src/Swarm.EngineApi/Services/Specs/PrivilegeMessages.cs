@@ -46,14 +46,13 @@ internal sealed record DockerSelinuxContext
 }
 
 /// <summary>The filter for system calls.</summary>
+[OmitEmpty]
 internal sealed record DockerSeccomp
 {
     /// <summary>Gets or sets the type of filter: <c>default</c>, <c>unconfined</c> or <c>custom</c>.</summary>
-    [OmitEmpty]
     public string Mode { get; set; } = "";
 
     /// <summary>Gets or sets the profile for the type <c>custom</c>. The JSON text contains it in Base64.</summary>
-    [OmitEmpty]
     public byte[]? Profile { get; set; }
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Services.Specs;
 
@@ -45,7 +44,7 @@ internal static class ResourceMapping
             {
                 NanoCpus = reserved.NanoCpus,
                 MemoryBytes = reserved.MemoryBytes,
-                Generic = { Items.Of(reserved.GenericResources).Select(ToStored).OfType<GenericResource>() },
+                Generic = { (reserved.GenericResources ?? []).Select(ToStored).OfType<GenericResource>() },
             }
             : null,
     };

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
 
 namespace Swarm.EngineApi.Services.Specs;
@@ -38,7 +38,7 @@ internal static class ServiceSpecMapping
             Annotations = new Annotations
             {
                 Name = sent.Name.Length == 0 ? RandomName.Create() : sent.Name,
-                Labels = { Items.Of(sent.Labels) },
+                Labels = { sent.Labels ?? [] },
             },
             Task = TaskSpecMapping.ToStored(sent.TaskTemplate, stored?.Task),
             Update = PolicyMapping.ToStored(sent.UpdateConfig),
@@ -60,7 +60,7 @@ internal static class ServiceSpecMapping
     // Managers set this label for each change. Tools that compare labels would find a difference each time.
     private static Dictionary<string, string> GetLabels(Annotations? annotations)
     {
-        Dictionary<string, string> labels = Items.Copy(annotations?.Labels);
+        Dictionary<string, string> labels = ObjectMapping.CopyMap(annotations?.Labels);
         labels.Remove(TraceLabel.Name);
         return labels;
     }

@@ -47,75 +47,63 @@ internal sealed record DockerNetworkAttachmentSpec
 }
 
 /// <summary>A plugin of the Docker Engine, which a service installs on each node.</summary>
+[OmitEmpty]
 internal sealed record DockerPluginSpec
 {
     [JsonPropertyName("name")]
-    [OmitEmpty]
     public string Name { get; set; } = "";
 
     [JsonPropertyName("remote")]
-    [OmitEmpty]
     public string Remote { get; set; } = "";
 
     [JsonPropertyName("privileges")]
-    [OmitEmpty]
     public List<DockerPluginPrivilege>? Privileges { get; set; }
 
     [JsonPropertyName("disabled")]
-    [OmitEmpty]
     public bool Disabled { get; set; }
 
     [JsonPropertyName("env")]
-    [OmitEmpty]
     public List<string>? Env { get; set; }
 }
 
 /// <summary>A privilege that a plugin needs.</summary>
+[OmitEmpty]
 internal sealed record DockerPluginPrivilege
 {
     [JsonPropertyName("name")]
-    [OmitEmpty]
     public string Name { get; set; } = "";
 
     [JsonPropertyName("description")]
-    [OmitEmpty]
     public string Description { get; set; } = "";
 
     [JsonPropertyName("value")]
-    [OmitEmpty]
     public List<string>? Value { get; set; }
 }
 
 /// <summary>The restart of a task that has ended. Durations are in nanoseconds.</summary>
+[OmitEmpty]
 internal sealed record DockerRestartPolicy
 {
     /// <summary>Gets or sets when a task restarts: <c>none</c>, <c>on-failure</c> or <c>any</c>.</summary>
-    [OmitEmpty]
     public string Condition { get; set; } = "";
 
-    [OmitEmpty]
     public long? Delay { get; set; }
 
-    [OmitEmpty]
     public ulong? MaxAttempts { get; set; }
 
-    [OmitEmpty]
     public long? Window { get; set; }
 }
 
 /// <summary>The rules for the placement of tasks.</summary>
+[OmitEmpty]
 internal sealed record DockerPlacement
 {
-    [OmitEmpty]
     public List<string>? Constraints { get; set; }
 
-    [OmitEmpty]
     public List<DockerPlacementPreference>? Preferences { get; set; }
 
-    [OmitEmpty]
     public ulong MaxReplicas { get; set; }
 
-    [OmitEmpty]
     public List<DockerPlatform>? Platforms { get; set; }
 }
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Services.Specs;
 
@@ -45,7 +44,7 @@ internal static class VersionLimits
                 credentials.Config = "";
             }
 
-            foreach (DockerConfigReference config in Items.Of(container.Configs))
+            foreach (DockerConfigReference config in container.Configs ?? [])
             {
                 config.Runtime = null;
             }
@@ -74,7 +73,7 @@ internal static class VersionLimits
         if (version < new ApiVersion(1, 46))
         {
             container.OomScoreAdj = 0;
-            foreach (DockerMount mount in Items.Of(container.Mounts))
+            foreach (DockerMount mount in container.Mounts ?? [])
             {
                 if (mount.TmpfsOptions is { } tmpfs)
                 {
