@@ -180,7 +180,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         {
             throw NodeStates.FindProblem(status) is { } problem
                 ? EngineApiException.Unavailable(problem)
-                : new EngineApiException(StatusCodes.Status409Conflict, "swarm is not locked");
+                : EngineApiException.Conflict("swarm is not locked");
         }
 
         try
@@ -203,8 +203,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
         catch (SwarmException e)
         {
-            throw new EngineApiException(
-                StatusCodes.Status500InternalServerError, $"swarm component could not be started: {e.Message}");
+            throw EngineApiException.ServerError($"swarm component could not be started: {e.Message}");
         }
     }
 
@@ -264,7 +263,7 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
         catch (SwarmException)
         {
-            throw new EngineApiException(StatusCodes.Status500InternalServerError, "invalid join token");
+            throw EngineApiException.ServerError("invalid join token");
         }
     }
 

@@ -90,7 +90,7 @@ internal static class ClusterSettings
         "ACTIVE" => NodeSpec.Types.Availability.Active,
         "PAUSE" => NodeSpec.Types.Availability.Pause,
         "DRAIN" => NodeSpec.Types.Availability.Drain,
-        _ => throw Failure($"invalid Availability: \"{text}\""),
+        _ => throw EngineApiException.ServerError($"invalid Availability: \"{text}\""),
     };
 
     private static void CheckNetworks(DockerInitRequest request)
@@ -100,26 +100,23 @@ internal static class ClusterSettings
         {
             if (size > AddressPoolRules.MaxSubnetSize)
             {
-                throw Failure($"subnet size is out of range: {size}");
+                throw EngineApiException.ServerError($"subnet size is out of range: {size}");
             }
 
             if (pools.Find(static pool => !AddressBlock.TryParse(pool.Trim(), out _)) is { } unknown)
             {
-                throw Failure($"invalid base pool {unknown}: invalid CIDR address: {unknown}");
+                throw EngineApiException.ServerError($"invalid base pool {unknown}: invalid CIDR address: {unknown}");
             }
 
             if (pools.Find(pool => IPNetwork.TryParse(pool, out IPNetwork range) && range.PrefixLength > size) is { } small)
             {
-                throw Failure($"invalid CIDR: \"{small}\". Subnet size is too small for pool: {size}");
+                throw EngineApiException.ServerError($"invalid CIDR: \"{small}\". Subnet size is too small for pool: {size}");
             }
         }
 
         if (request.DataPathPort is not 0 and (< DataPath.MinPort or > DataPath.MaxPort))
         {
-            throw Failure($"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
+            throw EngineApiException.ServerError($"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
         }
     }
-
-    // Docker has no status for these errors.
-    private static EngineApiException Failure(string text) => new(StatusCodes.Status500InternalServerError, text);
 }

@@ -49,15 +49,13 @@ internal sealed class NoEngine(string problem) : INodeEngine
     // 'docker inspect NAME' searches for containers, images and so on before services. It continues only after the status 404.
     private EngineApiException FindError(string[] path) => path switch
     {
-        ["containers", var name, "json"] => NotFound($"No such container: {name}"),
-        ["images", _, .., "json"] => NotFound($"No such image: {AddTag(string.Join('/', path[1..^1]))}"),
-        ["plugins", _, .., "json"] => NotFound($"plugin \"{string.Join('/', path[1..^1])}\" not found"),
+        ["containers", var name, "json"] => EngineApiException.NotFound($"No such container: {name}"),
+        ["images", _, .., "json"] => EngineApiException.NotFound($"No such image: {AddTag(string.Join('/', path[1..^1]))}"),
+        ["plugins", _, .., "json"] => EngineApiException.NotFound($"plugin \"{string.Join('/', path[1..^1])}\" not found"),
         ["networks", var name] => EngineApiException.NotFound("network", name),
         ["volumes", var name] => EngineApiException.NotFound("volume", name),
         _ => EngineApiException.Unavailable(problem),
     };
-
-    private static EngineApiException NotFound(string text) => new(StatusCodes.Status404NotFound, text);
 
     private static string AddTag(string image) =>
         image[(image.LastIndexOf('/') + 1)..].Contains(':', StringComparison.Ordinal) ? image : image + ":latest";

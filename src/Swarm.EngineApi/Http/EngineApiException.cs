@@ -17,11 +17,10 @@ internal sealed class EngineApiException(int status, string message) : Exception
     /// <summary>Creates the error for a reference to an object that does not exist.</summary>
     /// <param name="kind">The kind of the object, for example <c>service</c>.</param>
     /// <param name="reference">The id or name from the client.</param>
-    public static EngineApiException NotFound(string kind, string reference) =>
-        new(StatusCodes.Status404NotFound, $"{kind} {reference} not found");
+    public static EngineApiException NotFound(string kind, string reference) => NotFound($"{kind} {reference} not found");
 
     /// <summary>Creates the error for a path that does not exist, or that does not accept the method of the request.</summary>
-    public static EngineApiException NoRoute() => new(StatusCodes.Status404NotFound, "page not found");
+    public static EngineApiException NoRoute() => NotFound("page not found");
 
     /// <summary>Creates the error for a reference that matches several objects.</summary>
     /// <param name="kind">The kind of the objects, for example <c>service</c>.</param>
@@ -32,4 +31,16 @@ internal sealed class EngineApiException(int status, string message) : Exception
 
     /// <summary>Creates an error with status 503: this node cannot do it in its current state.</summary>
     public static EngineApiException Unavailable(string message) => new(StatusCodes.Status503ServiceUnavailable, message);
+
+    /// <summary>Creates an error with status 403.</summary>
+    public static EngineApiException Forbidden(string message) => new(StatusCodes.Status403Forbidden, message);
+
+    /// <summary>Creates an error with status 404.</summary>
+    public static EngineApiException NotFound(string message) => new(StatusCodes.Status404NotFound, message);
+
+    /// <summary>Creates an error with status 409.</summary>
+    public static EngineApiException Conflict(string message) => new(StatusCodes.Status409Conflict, message);
+
+    /// <summary>Creates an error with status 500. Docker also returns this status for many errors of the client.</summary>
+    public static EngineApiException ServerError(string message) => new(StatusCodes.Status500InternalServerError, message);
 }

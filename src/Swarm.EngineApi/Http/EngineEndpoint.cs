@@ -28,8 +28,7 @@ internal static class EngineEndpoint
         {
             if (SiteCheck.IsFromOtherPage(http))
             {
-                throw new EngineApiException(
-                    StatusCodes.Status403Forbidden, "web pages cannot use this API. To open it in a browser, use the IP address of this machine");
+                throw EngineApiException.Forbidden("web pages cannot use this API. To open it in a browser, use the IP address of this machine");
             }
 
             await route(new EngineRequest(http, ApiVersion.Negotiate(version)));
@@ -55,7 +54,7 @@ internal static class EngineEndpoint
 
             await WriteErrorAsync(
                 http,
-                known ?? new EngineApiException(StatusCodes.Status500InternalServerError, $"internal error: {e.Message}"),
+                known ?? EngineApiException.ServerError($"internal error: {e.Message}"),
                 isPlainText: version is not null && ApiVersion.Parse(version) < ApiVersion.Oldest);
         }
     }

@@ -34,8 +34,7 @@ internal static class EngineErrors
     // Most texts of our managers are equal to SwarmKit's texts. These rules have another code or text.
     private static EngineApiException Convert(SwarmException error) => (error.Reason, error.Arguments) switch
     {
-        ("name-free", ["network", var name]) => new EngineApiException(
-            StatusCodes.Status409Conflict, $"network with name {name} already exists"),
+        ("name-free", ["network", var name]) => EngineApiException.Conflict($"network with name {name} already exists"),
         ("name-free", [("secret" or "config") and var kind, var name]) => Create(StatusCode.AlreadyExists, $"{kind} {name} already exists"),
         ("network-in-use", [_, var kind, var user, _, var network]) => Create(
             StatusCode.FailedPrecondition, $"network {network} is in use by {kind} {user}"),

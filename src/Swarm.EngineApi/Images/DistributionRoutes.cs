@@ -56,8 +56,8 @@ internal static class DistributionRoutes
             throw e.Code switch
             {
                 SwarmErrorCode.InvalidArgument => EngineApiException.BadRequest("invalid reference format"),
-                SwarmErrorCode.NotFound => new EngineApiException(StatusCodes.Status404NotFound, e.Message),
-                _ => new EngineApiException(StatusCodes.Status500InternalServerError, e.Message),
+                SwarmErrorCode.NotFound => EngineApiException.NotFound(e.Message),
+                _ => EngineApiException.ServerError(e.Message),
             };
         }
     }

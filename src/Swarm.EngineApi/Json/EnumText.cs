@@ -40,6 +40,6 @@ internal static class EnumText
     [
         .. filters[key].Where(static text => text.Length > 0).Select(text => TryRead(text, out T value)
             ? value
-            : throw new EngineApiException(StatusCodes.Status500InternalServerError, $"Invalid {key} filter: '{text}'")),
+            : throw EngineApiException.ServerError($"Invalid {key} filter: '{text}'")),
     ];
 }

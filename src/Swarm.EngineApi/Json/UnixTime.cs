@@ -79,6 +79,5 @@ internal static class UnixTime
     private static long ParseNumber(string text, string what) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
             ? number
-            : throw new EngineApiException(
-                StatusCodes.Status500InternalServerError, $"{what}strconv.ParseInt: parsing \"{text}\": invalid syntax");
+            : throw EngineApiException.ServerError($"{what}strconv.ParseInt: parsing \"{text}\": invalid syntax");
 }

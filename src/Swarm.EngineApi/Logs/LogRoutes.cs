@@ -108,7 +108,7 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
 
         if (options.Streams.Count == 0)
         {
-            throw CreateError("Bad parameters: you must choose at least one stream");
+            throw EngineApiException.ServerError("Bad parameters: you must choose at least one stream");
         }
 
         if (UnixTime.Parse(request.Query("since"), "could not parse since timestamp: ") is { } since)
@@ -129,11 +129,9 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
 
         if (!int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out int lines))
         {
-            throw CreateError("tail value must be a positive integer or \"all\"");
+            throw EngineApiException.ServerError("tail value must be a positive integer or \"all\"");
         }
 
-        return lines >= 0 ? -(long)lines - 1 : throw CreateError("negative tail values not supported");
+        return lines >= 0 ? -(long)lines - 1 : throw EngineApiException.ServerError("negative tail values not supported");
     }
-
-    private static EngineApiException CreateError(string text) => new(StatusCodes.Status500InternalServerError, text);
 }

@@ -120,8 +120,7 @@ internal static class ConnectionRoutes
 
             if (isNew && network is { Spec.Attachable: false })
             {
-                throw new EngineApiException(
-                    StatusCodes.Status403Forbidden,
+                throw EngineApiException.Forbidden(
                     $"Could not attach to network {reference}: rpc error: code = PermissionDenied desc = network {reference} not manually attachable");
             }
 

@@ -35,7 +35,7 @@ internal static class NetworkRoutes
         Filters filters = request.ReadFilters("dangling", "driver", "id", "label", "name", "scope", "type");
         if (filters["type"].FirstOrDefault(static type => type is not ("builtin" or "custom")) is { } unknown)
         {
-            throw new EngineApiException(StatusCodes.Status500InternalServerError, $"invalid filter: 'type'='{unknown}'");
+            throw EngineApiException.ServerError($"invalid filter: 'type'='{unknown}'");
         }
 
         bool? isUnused = filters.GetFlag("dangling");
@@ -92,21 +92,20 @@ internal static class NetworkRoutes
         bool isOverlay = sent.Driver == NetworkObjects.Overlay;
         if (isOverlay && !request.Node.IsManager)
         {
-            throw new EngineApiException(StatusCodes.Status403Forbidden, NodeStates.NoSwarm);
+            throw EngineApiException.Forbidden(NodeStates.NoSwarm);
         }
 
         bool isOfCluster = isOverlay || sent.Scope == NetworkResourceMapping.Scope;
         if (isOfCluster && sent.Name is "default" or "none")
         {
             // Docker's text ends with a space.
-            throw new EngineApiException(
-                StatusCodes.Status403Forbidden, $"operation is not permitted on predefined {sent.Name} network ");
+            throw EngineApiException.Forbidden($"operation is not permitted on predefined {sent.Name} network ");
         }
 
         if (await TryReadStateAsync(request) is { } state
             && (state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await LocalNetworks.HasNameAsync(request, sent.Name))))
         {
-            throw new EngineApiException(StatusCodes.Status409Conflict, $"network with name {sent.Name} already exists");
+            throw EngineApiException.Conflict($"network with name {sent.Name} already exists");
         }
 
         if (!isOfCluster)

@@ -28,8 +28,7 @@ internal static class ServiceNetworks
 
     private static async Task<EngineApiException> RejectAsync(EngineRequest request, string name) =>
         await LocalNetworks.HasNameAsync(request, name)
-            ? new EngineApiException(
-                StatusCodes.Status403Forbidden,
+            ? EngineApiException.Forbidden(
                 $"The network {name} cannot be used with services. Only networks scoped to the swarm can be used, "
                     + "such as those created with the overlay driver.")
             : EngineApiException.NotFound("network", name);

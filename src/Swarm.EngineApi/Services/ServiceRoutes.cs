@@ -130,7 +130,7 @@ internal static class ServiceRoutes
         {
             "" or "none" => Rollback.None,
             "previous" => Rollback.Previous,
-            var other => throw Fail($"unrecognized rollback option {other}"),
+            var other => throw EngineApiException.ServerError($"unrecognized rollback option {other}"),
         };
         UpdateServiceResponse updated = await request.Control.UpdateServiceAsync(
             new UpdateServiceRequest { ServiceId = stored.Id, ServiceVersion = version, Spec = spec, Rollback = rollback },
@@ -157,10 +157,10 @@ internal static class ServiceRoutes
         ServiceSpec? source = request.Query("registryAuthFrom") switch
         {
             "" or "spec" => stored.Spec,
-            "previous-spec" => stored.PreviousSpec ?? throw Fail("service does not have a previous spec"),
-            _ => throw Fail("unsupported registryAuthFrom value"),
+            "previous-spec" => stored.PreviousSpec ?? throw EngineApiException.ServerError("service does not have a previous spec"),
+            _ => throw EngineApiException.ServerError("unsupported registryAuthFrom value"),
         };
-        return (source?.Task?.Container ?? throw Fail("service does not use container tasks")).PullOptions?.Clone();
+        return (source?.Task?.Container ?? throw EngineApiException.ServerError("service does not use container tasks")).PullOptions?.Clone();
     }
 
     // Newer clients find the digest themselves.
@@ -211,7 +211,4 @@ internal static class ServiceRoutes
         Mode.GlobalJob => "global-job",
         _ => "",
     };
-
-    // Docker returns status 500 for these errors, although they are errors of the client.
-    private static EngineApiException Fail(string text) => new(StatusCodes.Status500InternalServerError, text);
 }

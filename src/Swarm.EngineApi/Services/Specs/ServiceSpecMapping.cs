@@ -118,8 +118,7 @@ internal static class ServiceSpecMapping
 
         if (isNew)
         {
-            throw new EngineApiException(
-                StatusCodes.Status500InternalServerError, $"runtime type \"{PluginMapping.Kind}\" only supported in experimental");
+            throw EngineApiException.ServerError($"runtime type \"{PluginMapping.Kind}\" only supported in experimental");
         }
 
         spec.Global = new GlobalService();

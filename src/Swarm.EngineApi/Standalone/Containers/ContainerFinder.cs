@@ -26,7 +26,7 @@ internal static class ContainerFinder
         FoundContainer container = found switch
         {
             [var one] => one,
-            [] => throw new EngineApiException(StatusCodes.Status404NotFound, $"No such container: {reference}"),
+            [] => throw EngineApiException.NotFound($"No such container: {reference}"),
             _ => throw EngineApiException.BadRequest(
                 $"container {reference} is ambiguous ({found.Count} matches found): "
                     + $"use {string.Join(" or ", found.Select(static c => c.FullName))}"),
@@ -58,8 +58,7 @@ internal static class ContainerFinder
             }
 
             string user = owner is null ? "another request" : $"container \"{owner.Container.Id}\" on {owner.Engine.Name}";
-            throw new EngineApiException(
-                StatusCodes.Status409Conflict,
+            throw EngineApiException.Conflict(
                 $"Conflict. The container name \"/{name}\" is already in use by {user}. "
                     + "You have to remove (or rename) that container to be able to reuse that name.");
         }

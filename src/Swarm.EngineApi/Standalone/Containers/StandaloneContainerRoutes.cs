@@ -129,7 +129,7 @@ internal static class StandaloneContainerRoutes
     {
         string path = $"/exec/{EngineCall.Escape(request.Path("id"))}";
         EngineMember member = await request.Cluster().FindFirstAsync(request, path + "/json")
-            ?? throw new EngineApiException(StatusCodes.Status404NotFound, $"No such exec instance: {request.Path("id")}");
+            ?? throw EngineApiException.NotFound($"No such exec instance: {request.Path("id")}");
         await member.ForwardAsync(request, $"{path}/{request.Path("action")}");
     }
 

@@ -36,7 +36,7 @@ internal static class StandaloneNetworkRoutes
         string name = body.GetText("Name");
         if ((await request.FindObjectsAsync(Start, name)).Any(n => n.Json.GetText("Name") == name))
         {
-            throw new EngineApiException(StatusCodes.Status409Conflict, $"network with name {name} already exists");
+            throw EngineApiException.Conflict($"network with name {name} already exists");
         }
 
         await request.Get<ObjectCreation>().CreateAsync(request, Start, body, driverType: "");

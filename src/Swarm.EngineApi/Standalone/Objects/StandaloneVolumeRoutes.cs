@@ -51,7 +51,7 @@ internal static class StandaloneVolumeRoutes
     {
         string reference = request.GetReference();
         EngineResult volume = await request.FindObjectAsync(
-            Start, reference, new EngineApiException(StatusCodes.Status404NotFound, $"get {reference}: no such volume"));
+            Start, reference, EngineApiException.NotFound($"get {reference}: no such volume"));
         await volume.Member.ForwardAsync(request, Start + volume.Json.GetText("Name"));
     }
 }
