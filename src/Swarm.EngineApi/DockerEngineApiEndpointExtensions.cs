@@ -2,7 +2,18 @@
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.EngineApi;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Events;
+using Swarm.EngineApi.Forwarding;
+using Swarm.EngineApi.Images;
+using Swarm.EngineApi.Logs;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Nodes;
+using Swarm.EngineApi.Secrets;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Systems;
+using Swarm.EngineApi.Tasks;
+using Swarm.EngineApi.Volumes;
 
 namespace Microsoft.AspNetCore.Builder;
 
@@ -25,7 +36,20 @@ public static class DockerEngineApiEndpointExtensions
         }
 
         RouteGroupBuilder group = endpoints.MapGroup("");
-        EngineRoutes.Map(new RouteGroup(group));
+        SystemRoutes.Map(new(group));
+        ClusterRoutes.Map(new(group));
+        NodeRoutes.Map(new(group));
+        ServiceRoutes.Map(new(group));
+        TaskRoutes.Map(new(group));
+        NetworkRoutes.Map(new(group));
+        ConnectionRoutes.Map(new(group));
+        VolumeRoutes.Map(new(group));
+        DistributionRoutes.Map(new(group));
+        LogRoutes.Map(new(group));
+        EventRoutes.Map(new(group));
+        SecretRoutes.Map<SecretRoutes>(new(group), "/secrets");
+        ConfigRoutes.Map<ConfigRoutes>(new(group), "/configs");
+        ForwardedRoutes.Map(new(group));
         return group;
     }
 }

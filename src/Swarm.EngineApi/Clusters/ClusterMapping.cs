@@ -79,7 +79,7 @@ internal static class ClusterMapping
 
         if (spec.TaskDefaults?.LogDriver is { } driver)
         {
-            target.TaskDefaults = new TaskDefaults { LogDriver = ObjectMapping.ToDriver(driver) };
+            target.TaskDefaults = new TaskDefaults { LogDriver = ValueMapping.ToStored(driver) };
         }
 
         target.EncryptionConfig = new EncryptionConfig { AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false };
@@ -147,7 +147,7 @@ internal static class ClusterMapping
             HeartbeatPeriod = spec.Dispatcher?.HeartbeatPeriod is { } period ? GoTime.ToNanoseconds(period) : 0,
         },
         CaConfig = ToDocker(spec.CaConfig ?? new CAConfig()),
-        TaskDefaults = new DockerTaskDefaults { LogDriver = ObjectMapping.ToDriver(spec.TaskDefaults?.LogDriver) },
+        TaskDefaults = new DockerTaskDefaults { LogDriver = ValueMapping.ToDocker(spec.TaskDefaults?.LogDriver) },
         EncryptionConfig = new DockerEncryptionConfig { AutoLockManagers = spec.EncryptionConfig?.AutoLockManagers ?? false },
     };
 

@@ -8,41 +8,50 @@ using Swarm.Security;
 namespace Swarm.EngineApi.Clusters;
 
 /// <summary>The routes of the cluster: create, join, leave, change, lock and unlock it.</summary>
-internal static class ClusterRoutes
+internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership membership)
 {
     private static readonly ApiVersion HasAddressPools = new(1, 39);
     private static readonly ApiVersion HasDataPathPort = new(1, 40);
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<ClusterRoutes> routes)
     {
-        routes.Post("/swarm/init", CreateAsync);
-        routes.Post("/swarm/join", static async request =>
-        {
-            await request.Get<ClusterMembership>().JoinAsync(await request.ReadAsync<DockerJoinRequest>(), request.Aborted);
-            await request.WriteEmptyAsync();
-        });
-        routes.Post("/swarm/leave", static async request =>
-        {
-            await request.Get<ClusterMembership>().LeaveAsync(request.Flag("force"), request.Aborted);
-            await request.WriteEmptyAsync();
-        });
-        routes.Post("/swarm/unlock", static async request =>
-        {
-            string key = (await request.ReadAsync<DockerUnlockKey>()).UnlockKey;
-            await request.Get<ClusterMembership>().UnlockAsync(key, request.Aborted);
-            await request.WriteEmptyAsync();
-        });
-        routes.Get("/swarm", static async request =>
-            await request.WriteAsync(ClusterMapping.ToDocker(await ReadClusterAsync(request), hasTokens: true)));
-        routes.Get("/swarm/unlockkey", static async request =>
-        {
-            UnlockKey? key = await request.Client.Clusters.GetUnlockKeyAsync(request.Aborted);
-            await request.WriteAsync(new DockerUnlockKey { UnlockKey = key?.Text ?? "" });
-        });
-        routes.Post("/swarm/update", UpdateAsync);
+        routes.Get("/swarm", static (r, request) => r.GetAsync(request));
+        routes.Get("/swarm/unlockkey", static (r, request) => r.GetUnlockKeyAsync(request));
+        routes.Post("/swarm/init", static (r, request) => r.CreateAsync(request));
+        routes.Post("/swarm/join", static (r, request) => r.JoinAsync(request));
+        routes.Post("/swarm/leave", static (r, request) => r.LeaveAsync(request));
+        routes.Post("/swarm/unlock", static (r, request) => r.UnlockAsync(request));
+        routes.Post("/swarm/update", static (r, request) => r.UpdateAsync(request));
     }
 
-    private static async Task CreateAsync(EngineRequest request)
+    private async Task GetAsync(EngineRequest request) =>
+        await request.WriteAsync(ClusterMapping.ToDocker(await ReadClusterAsync(request), hasTokens: true));
+
+    private async Task GetUnlockKeyAsync(EngineRequest request)
+    {
+        UnlockKey? key = await cluster.GetClient(request).Clusters.GetUnlockKeyAsync(request.Aborted);
+        await request.WriteAsync(new DockerUnlockKey { UnlockKey = key?.Text ?? "" });
+    }
+
+    private async Task JoinAsync(EngineRequest request)
+    {
+        await membership.JoinAsync(await request.ReadAsync<DockerJoinRequest>(), request.Aborted);
+        await request.WriteEmptyAsync();
+    }
+
+    private async Task LeaveAsync(EngineRequest request)
+    {
+        await membership.LeaveAsync(request.Flag("force"), request.Aborted);
+        await request.WriteEmptyAsync();
+    }
+
+    private async Task UnlockAsync(EngineRequest request)
+    {
+        await membership.UnlockAsync((await request.ReadAsync<DockerUnlockKey>()).UnlockKey, request.Aborted);
+        await request.WriteEmptyAsync();
+    }
+
+    private async Task CreateAsync(EngineRequest request)
     {
         DockerInitRequest settings = await request.ReadAsync<DockerInitRequest>();
         if (request.Version < HasAddressPools)
@@ -55,10 +64,10 @@ internal static class ClusterRoutes
             settings.DataPathPort = 0;
         }
 
-        await request.WriteAsync(await request.Get<ClusterMembership>().CreateAsync(settings, request.Aborted));
+        await request.WriteAsync(await membership.CreateAsync(settings, request.Aborted));
     }
 
-    private static async Task UpdateAsync(EngineRequest request)
+    private async Task UpdateAsync(EngineRequest request)
     {
         DockerSwarmSpec spec = await request.ReadAsync<DockerSwarmSpec>();
         ulong version = request.ObjectVersion("swarm");
@@ -76,13 +85,13 @@ internal static class ClusterRoutes
             Spec = ClusterMapping.FromDocker(spec, stored.Spec ?? new ClusterSpec()),
             Rotation = rotation,
         };
-        await request.Control.UpdateClusterAsync(update, cancellationToken: request.Aborted);
+        await cluster.Control.UpdateClusterAsync(update, cancellationToken: request.Aborted);
         await request.WriteEmptyAsync();
     }
 
     // There is exactly one cluster object.
-    private static async Task<Cluster> ReadClusterAsync(EngineRequest request) =>
-        (await request.Client.Clusters.ListAsync(cancellationToken: request.Aborted)).Single();
+    private async Task<Cluster> ReadClusterAsync(EngineRequest request) =>
+        (await cluster.GetClient(request).Clusters.ListAsync(cancellationToken: request.Aborted)).Single();
 
     private static bool ReadRotation(EngineRequest request, string name)
     {

@@ -116,7 +116,8 @@ internal static class ClusterSettings
 
         if (request.DataPathPort is not 0 and (< DataPath.MinPort or > DataPath.MaxPort))
         {
-            throw EngineApiException.ServerError($"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
+            throw EngineApiException.ServerError(
+                $"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
         }
     }
 }

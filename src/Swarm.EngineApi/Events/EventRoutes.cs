@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Http;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Systems;
@@ -7,9 +8,11 @@ using Swarm.EngineApi.Systems;
 namespace Swarm.EngineApi.Events;
 
 /// <summary>The route for the events of the cluster and of the node's Docker Engine.</summary>
-internal static class EventRoutes
+internal sealed class EventRoutes(ClusterEvents events, INodeEngine engine, TimeProvider time)
 {
-    public static void Map(RouteGroup routes) => routes.Get("/events", static async request =>
+    public static void Map(RouteGroup<EventRoutes> routes) => routes.Get("/events", static (r, request) => r.ReadAsync(request));
+
+    private async Task ReadAsync(EngineRequest request)
     {
         long? since = UnixTime.Parse(request.Query("since"));
         long? until = UnixTime.Parse(request.Query("until"));
@@ -20,12 +23,11 @@ internal static class EventRoutes
         }
 
         var filter = new EventFilter(Filters.Parse(request.Query("filters")));
-        TimeProvider time = request.Get<TimeProvider>();
         using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
-        using EventSubscription events = request.Get<ClusterEvents>().Subscribe(filter);
-        var engine = new EngineEventReader(request.Engine, request.Version, request.Query("filters"), time);
-        await new EventStream(request.Http, events, engine, time).SendAsync(since, until, stop.Token);
-    });
+        using EventSubscription subscription = events.Subscribe(filter);
+        var reader = new EngineEventReader(engine, request.Version, request.Query("filters"), time);
+        await new EventStream(request.Http, subscription, reader, time).SendAsync(since, until, stop.Token);
+    }
 }
 
 /// <summary>Sends the events of the cluster and of the Docker Engine to one client, one JSON text in each line.</summary>

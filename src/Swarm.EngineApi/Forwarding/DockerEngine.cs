@@ -27,6 +27,9 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
     private readonly EngineLink _link = new(connector, time);
 
     /// <inheritdoc/>
+    public bool Exists => _link.Exists;
+
+    /// <inheritdoc/>
     public async Task ForwardAsync(EngineRequest request)
     {
         HttpContext http = request.Http;
@@ -74,14 +77,23 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
         try
         {
-            await using Stream? body = await OpenAsync(path, version, both.Token);
-            return body is null ? null : await JsonDocument.ParseAsync(body, cancellationToken: both.Token);
+            return await ReadAsync(path, version, both.Token);
         }
-        catch (Exception e) when (e is JsonException || EngineLink.IsConnectionError(e))
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             return null;
         }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+    }
+
+    /// <inheritdoc/>
+    public async Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await using Stream? body = await OpenAsync(path, version, cancellationToken);
+            return body is null ? null : await JsonDocument.ParseAsync(body, cancellationToken: cancellationToken);
+        }
+        catch (Exception e) when (e is JsonException || EngineLink.IsConnectionError(e))
         {
             return null;
         }

@@ -9,10 +9,21 @@ namespace Swarm.EngineApi.Forwarding;
 /// </summary>
 internal interface INodeEngine
 {
+    /// <summary>Gets whether the options name an engine. The engine can still be stopped.</summary>
+    bool IsConfigured => true;
+
+    /// <summary>Gets whether this machine has an engine. A stopped engine usually still has a socket.</summary>
+    bool Exists => true;
+
     /// <summary>Sends a request to the engine, and the response of the engine to the client.</summary>
     /// <param name="request">The request. A route may have read its body before.</param>
     /// <exception cref="EngineApiException">The node has no engine, or the engine does not respond.</exception>
     Task ForwardAsync(EngineRequest request);
+
+    /// <summary>Lets the engine respond about an object that the cluster does not have.</summary>
+    /// <exception cref="EngineApiException">The node has no engine, so the object does not exist.</exception>
+    Task ForwardAsync(EngineRequest request, string kind, string reference) =>
+        IsConfigured ? ForwardAsync(request) : throw EngineApiException.NotFound(kind, reference);
 
     /// <summary>Gets an object or list of the engine, to merge it with an object or list of the cluster.</summary>
     /// <param name="path">The path and query without a version, for example <c>/networks</c>.</param>
@@ -26,6 +37,9 @@ internal interface INodeEngine
     /// <param name="cancellationToken">Cancels the request.</param>
     /// <returns>The response. Null if there is no engine, if it does not respond, or if it returns an error.</returns>
     Task<JsonDocument?> GetAsync(string path, ApiVersion version, CancellationToken cancellationToken) => GetAsync(path, cancellationToken);
+
+    /// <summary>Gets an object or list without a time limit. Engines with many files need minutes to measure volumes and containers.</summary>
+    Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken) => Task.FromResult<JsonDocument?>(null);
 
     /// <summary>Changes something in the engine.</summary>
     /// <param name="path">The path and query without a version, for example <c>/networks/prune</c>.</param>

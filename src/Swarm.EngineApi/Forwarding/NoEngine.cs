@@ -2,7 +2,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Systems;
 
 namespace Swarm.EngineApi.Forwarding;
 
@@ -22,6 +21,12 @@ internal sealed class NoEngine(string problem) : INodeEngine
     ];
 
     /// <inheritdoc/>
+    public bool IsConfigured => false;
+
+    /// <inheritdoc/>
+    public bool Exists => false;
+
+    /// <inheritdoc/>
     public Task ForwardAsync(EngineRequest request)
     {
         string[] path = EngineTransformer.GetPath(request.Http).Value?.Split('/', StringSplitOptions.RemoveEmptyEntries) ?? [];
@@ -30,14 +35,7 @@ internal sealed class NoEngine(string problem) : INodeEngine
             throw EngineApiException.NoRoute();
         }
 
-        if (!HttpMethods.IsGet(request.Http.Request.Method))
-        {
-            throw EngineApiException.Unavailable(problem);
-        }
-
-        return path is ["system", "df"]
-            ? request.WriteAsync(new DockerDiskUsage { Volumes = DiskUsage.GetVolumes(request) })
-            : throw FindError(path);
+        throw HttpMethods.IsGet(request.Http.Request.Method) ? FindError(path) : EngineApiException.Unavailable(problem);
     }
 
     /// <inheritdoc/>

@@ -18,9 +18,7 @@ internal static class EngineEndpoint
     public const string EngineVersion = "28.5.2";
 
     /// <summary>Handles a request.</summary>
-    /// <param name="http">The request.</param>
-    /// <param name="route">The route.</param>
-    public static async Task InvokeAsync(HttpContext http, Func<EngineRequest, Task> route)
+    public static async Task InvokeAsync(HttpContext http, int maxBodyBytes, Func<EngineRequest, Task> route)
     {
         string? version = http.GetRouteValue(VersionPart) as string;
         AddHeaders(http.Response.Headers);
@@ -31,7 +29,7 @@ internal static class EngineEndpoint
                 throw EngineApiException.Forbidden("web pages cannot use this API. To open it in a browser, use the IP address of this machine");
             }
 
-            await route(new EngineRequest(http, ApiVersion.Negotiate(version)));
+            await route(new EngineRequest(http, ApiVersion.Negotiate(version), maxBodyBytes));
         }
         catch (Exception) when (http.RequestAborted.IsCancellationRequested)
         {
@@ -59,6 +57,18 @@ internal static class EngineEndpoint
         }
     }
 
+    /// <summary>Responds to the request with which each client starts: it selects the version, and reads the state of the node.</summary>
+    public static Task WritePingAsync(EngineRequest request, string swarmState)
+    {
+        IHeaderDictionary headers = request.Http.Response.Headers;
+        headers.CacheControl = "no-cache, no-store, must-revalidate";
+        headers.Pragma = "no-cache";
+        headers["Builder-Version"] = "2";
+        headers["Swarm"] = swarmState;
+        byte[] body = HttpMethods.IsHead(request.Http.Request.Method) ? [] : "OK"u8.ToArray();
+        return request.WriteAsync(body, "text/plain; charset=utf-8");
+    }
+
     private static void AddHeaders(IHeaderDictionary headers)
     {
         headers["Api-Version"] = ApiVersion.Newest.ToString();
@@ -70,7 +80,7 @@ internal static class EngineEndpoint
     // Clients that are too old expect a text, not JSON.
     private static async Task WriteErrorAsync(HttpContext http, EngineApiException error, bool isPlainText)
     {
-        var response = new EngineRequest(http, ApiVersion.Newest);
+        var response = new EngineRequest(http, ApiVersion.Newest, maxBodyBytes: 0);
         if (isPlainText)
         {
             http.Response.Headers.XContentTypeOptions = "nosniff";

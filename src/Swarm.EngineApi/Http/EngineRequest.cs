@@ -4,26 +4,24 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Swarm.Api;
-using Swarm.Client;
-using Swarm.EngineApi.Forwarding;
+using Microsoft.Net.Http.Headers;
 using Swarm.EngineApi.Json;
-using Swarm.Manager;
-using Swarm.Store;
 
 namespace Swarm.EngineApi.Http;
 
 /// <summary>
-/// A request of a client, with everything that a route needs. A route reports an error with an exception: an
+/// A request of a client, and its response. A route reports an error with an exception: an
 /// <see cref="EngineApiException"/> with Docker's text, or the exception of a call to a manager.
 /// </summary>
 /// <param name="http">The HTTP request.</param>
 /// <param name="version">The version of the API that the client uses.</param>
-internal sealed class EngineRequest(HttpContext http, ApiVersion version)
+/// <param name="maxBodyBytes">The maximum size of a body that is read.</param>
+internal sealed class EngineRequest(HttpContext http, ApiVersion version, int maxBodyBytes)
 {
+    private const int ChunkBytes = 16 * 1024;
+
     /// <summary>Gets the HTTP request and its response.</summary>
     public HttpContext Http => http;
 
@@ -33,62 +31,16 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
     /// <summary>Gets the token that is cancelled when the client disconnects.</summary>
     public CancellationToken Aborted => http.RequestAborted;
 
-    /// <summary>Gets the node of this program.</summary>
-    public ClusterAccess Node => Get<ClusterAccess>();
-
-    /// <summary>Gets a client for the cluster.</summary>
-    /// <exception cref="EngineApiException">This node is not a manager.</exception>
-    public SwarmClient Client => AcceptsEarlierState ? Node.Client.AcceptEarlierState(MarkEarlierState) : Node.Client;
-
-    /// <summary>Gets the control API of the cluster, for calls that need the exact request.</summary>
-    /// <exception cref="EngineApiException">This node is not a manager.</exception>
-    public Control.ControlClient Control => Node.Control;
-
     /// <summary>
     /// Gets whether the client accepts an earlier state while the managers have no leader. HTTP has a directive for this. If it limits the
     /// age, the client gets only the current state. The variable DOCKER_CUSTOM_HEADERS adds the directive to the requests of the
     /// <c>docker</c> command.
     /// </summary>
-    private bool AcceptsEarlierState => HttpMethods.IsGet(http.Request.Method)
+    public bool AcceptsEarlierState => HttpMethods.IsGet(http.Request.Method)
         && http.Request.GetTypedHeaders().CacheControl is { MaxStale: true, MaxStaleLimit: null };
 
     /// <summary>Gets whether the response contains an earlier state, because the managers have no leader.</summary>
     public bool HasEarlierState => http.Response.Headers.Warning.Count > 0;
-
-    /// <summary>
-    /// Reads the state of the cluster. It includes all changes that a manager acknowledged before, except if the client accepts an earlier
-    /// state.
-    /// </summary>
-    /// <exception cref="EngineApiException">This node is not a manager.</exception>
-    public async Task<StoreView> ReadStateAsync()
-    {
-        SwarmManager manager = Node.Manager;
-        if (AcceptsEarlierState)
-        {
-            // This call waits for an election. If there is still no leader, it marks the response, or fails if this manager has no state.
-            await Client.Clusters.ListAsync(cancellationToken: Aborted);
-        }
-
-        return HasEarlierState ? manager.Writer.Committed : await manager.ReadAsync(Aborted);
-    }
-
-    /// <summary>Gets the Docker Engine of the node.</summary>
-    public INodeEngine Engine => Get<INodeEngine>();
-
-    /// <summary>Gets whether the node has an engine. The engine can still be stopped.</summary>
-    public bool HasEngine => Get<IOptions<DockerEngineApiOptions>>().Value.Engine is not null;
-
-    /// <summary>Gets a service of the host program.</summary>
-    /// <typeparam name="T">The type of the service.</typeparam>
-    public T Get<T>()
-        where T : notnull => http.RequestServices.GetRequiredService<T>();
-
-    /// <summary>Lets the node's engine respond about an object that the cluster does not have.</summary>
-    /// <param name="kind">The kind of the object as in Docker's error text, for example <c>network</c>.</param>
-    /// <param name="reference">The id or name from the client.</param>
-    /// <exception cref="EngineApiException">The node has no engine, so the object does not exist.</exception>
-    public Task ForwardAsync(string kind, string reference) =>
-        HasEngine ? Engine.ForwardAsync(this) : throw EngineApiException.NotFound(kind, reference);
 
     /// <summary>Gets a part of the path, for example the id of a service.</summary>
     /// <param name="name">The name of the part in the pattern of the route.</param>
@@ -128,7 +80,7 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
     /// <exception cref="EngineApiException">The body is too large.</exception>
     public async Task<JsonObject?> TryReadObjectAsync()
     {
-        byte[] body = await JsonBody.ReadAsync(http, Get<IOptions<DockerEngineApiOptions>>().Value.MaxBodyBytes);
+        byte[] body = await ReadBodyAsync();
         try
         {
             return body.Length == 0 ? null : JsonNode.Parse(
@@ -154,7 +106,7 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
     public async Task<T> ReadAsync<T>()
         where T : class, new()
     {
-        byte[] body = await JsonBody.ReadAsync(http, Get<IOptions<DockerEngineApiOptions>>().Value.MaxBodyBytes);
+        byte[] body = await ReadBodyAsync();
         return body.Length == 0 ? new T() : EngineJson.Read<T>(body);
     }
 
@@ -164,6 +116,9 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
     /// <param name="status">The HTTP status.</param>
     public Task WriteAsync<T>(T message, int status = StatusCodes.Status200OK) =>
         WriteAsync(EngineJson.Write(message), EngineJson.ContentType, status);
+
+    /// <summary>Sends a JSON value that has no message, for example a changed response of an engine.</summary>
+    public Task WriteJsonAsync(JsonNode value) => WriteAsync(JsonFields.Write(value), EngineJson.ContentType);
 
     /// <summary>Sends a response with a body.</summary>
     /// <param name="body">The bytes of the body.</param>
@@ -176,11 +131,10 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
         await response.Body.WriteAsync(body, Aborted);
     }
 
-    // These are the headers of HTTP caches.
-    private void MarkEarlierState(DateTimeOffset noLeaderSince)
+    /// <summary>Marks the response as an earlier state, with the headers of HTTP caches.</summary>
+    public void MarkEarlierState(TimeSpan age)
     {
-        long seconds = Math.Max(0, (long)(Get<TimeProvider>().GetUtcNow() - noLeaderSince).TotalSeconds);
-        http.Response.Headers.Age = seconds.ToString(CultureInfo.InvariantCulture);
+        http.Response.Headers.Age = Math.Max(0, (long)age.TotalSeconds).ToString(CultureInfo.InvariantCulture);
         http.Response.Headers.Warning = "110 - \"The managers have no leader, so this is an earlier state\"";
     }
 
@@ -192,4 +146,55 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version)
         http.Response.ContentLength = status == StatusCodes.Status204NoContent ? null : 0;
         return Task.CompletedTask;
     }
+
+    /// <summary>Reads the body. After that, the request still contains it, so that it can be forwarded.</summary>
+    /// <returns>The body. Empty if there is none.</returns>
+    /// <exception cref="EngineApiException">The body is not JSON, or it is too large.</exception>
+    public async Task<byte[]> ReadBodyAsync()
+    {
+        HttpRequest request = http.Request;
+        if (!(http.Features.Get<IHttpRequestBodyDetectionFeature>()?.CanHaveBody ?? request.ContentLength != 0))
+        {
+            return [];
+        }
+
+        CheckContentType(request.ContentType ?? "");
+        if (request.ContentLength > maxBodyBytes)
+        {
+            throw TooLarge();
+        }
+
+        using var body = new MemoryStream();
+        byte[] chunk = new byte[ChunkBytes];
+        while (await request.Body.ReadAsync(chunk, http.RequestAborted) is > 0 and var length)
+        {
+            if (body.Length + length > maxBodyBytes)
+            {
+                throw TooLarge();
+            }
+
+            body.Write(chunk, 0, length);
+        }
+
+        byte[] complete = body.ToArray();
+        request.Body = new MemoryStream(complete, writable: false);
+        return complete;
+    }
+
+    private static void CheckContentType(string text)
+    {
+        if (!MediaTypeHeaderValue.TryParse(text, out MediaTypeHeaderValue? type))
+        {
+            throw EngineApiException.BadRequest(
+                text.Length == 0 ? "malformed Content-Type header (): mime: no media type" : $"malformed Content-Type header ({text})");
+        }
+
+        if (!type.MediaType.Equals(EngineJson.ContentType, StringComparison.OrdinalIgnoreCase))
+        {
+            throw EngineApiException.BadRequest($"unsupported Content-Type header ({text}): must be '{EngineJson.ContentType}'");
+        }
+    }
+
+    private EngineApiException TooLarge() => new(
+        StatusCodes.Status413PayloadTooLarge, $"the request body is too large: the maximum is {maxBodyBytes} bytes");
 }

@@ -1,7 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace Swarm.EngineApi.Http;
 
@@ -9,32 +12,42 @@ namespace Swarm.EngineApi.Http;
 /// Adds routes to the API. Clients can use each route with a version, as in <c>/v1.50/services</c>, and without. A pattern has the form
 /// <c>/services/{id}</c>.
 /// </summary>
-/// <param name="endpoints">Receives the endpoints.</param>
-internal sealed class RouteGroup(IEndpointRouteBuilder endpoints)
+/// <typeparam name="T">Handles the requests. Its constructor names the services that it needs.</typeparam>
+internal sealed class RouteGroup<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] T>(IEndpointRouteBuilder endpoints)
 {
     private const string Version = "/v{" + EngineEndpoint.VersionPart + ":" + ApiVersionConstraint.Name + "}";
 
-    public void Get(string pattern, Func<EngineRequest, Task> route) => Map(HttpMethods.Get, pattern, route);
+    private readonly IOptions<DockerEngineApiOptions> _options = endpoints.ServiceProvider.GetRequiredService<IOptions<DockerEngineApiOptions>>();
 
-    public void Head(string pattern, Func<EngineRequest, Task> route) => Map(HttpMethods.Head, pattern, route);
+    // The first request creates the handler, because the node must not be created before the host starts.
+    private readonly Lazy<T> _handler = new(
+        () => ActivatorUtilities.GetServiceOrCreateInstance<T>(endpoints.ServiceProvider), LazyThreadSafetyMode.PublicationOnly);
 
-    public void Post(string pattern, Func<EngineRequest, Task> route) => Map(HttpMethods.Post, pattern, route);
+    public void Get(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Get, pattern, route);
 
-    public void Put(string pattern, Func<EngineRequest, Task> route) => Map(HttpMethods.Put, pattern, route);
+    public void Head(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Head, pattern, route);
 
-    public void Delete(string pattern, Func<EngineRequest, Task> route) => Map(HttpMethods.Delete, pattern, route);
+    public void Post(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Post, pattern, route);
+
+    public void Put(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Put, pattern, route);
+
+    public void Delete(string pattern, Func<T, EngineRequest, Task> route) => Map(HttpMethods.Delete, pattern, route);
 
     /// <summary>Adds the route of all requests that have no other route.</summary>
-    public void Other(Func<EngineRequest, Task> route)
+    public void Other(Func<T, EngineRequest, Task> route)
     {
         const string AnyPath = "/{**path}";
         endpoints.Map(AnyPath, Create(route));
         endpoints.Map(Version + AnyPath, Create(route));
     }
 
-    private static RequestDelegate Create(Func<EngineRequest, Task> route) => http => EngineEndpoint.InvokeAsync(http, route);
+    private RequestDelegate Create(Func<T, EngineRequest, Task> route)
+    {
+        Func<EngineRequest, Task> handle = request => route(_handler.Value, request);
+        return http => EngineEndpoint.InvokeAsync(http, _options.Value.MaxBodyBytes, handle);
+    }
 
-    private void Map(string method, string pattern, Func<EngineRequest, Task> route)
+    private void Map(string method, string pattern, Func<T, EngineRequest, Task> route)
     {
         endpoints.MapMethods(pattern, [method], Create(route));
         endpoints.MapMethods(Version + pattern, [method], Create(route));

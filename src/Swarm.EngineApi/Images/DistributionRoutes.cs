@@ -3,20 +3,21 @@ using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Images;
 
 /// <summary>The route that finds the digest and the platforms of an image in its registry.</summary>
-internal static class DistributionRoutes
+internal sealed class DistributionRoutes(INodeEngine engine, ImageResolver images)
 {
     private const string End = "/json";
 
     // The name of an image contains slashes.
-    public static void Map(RouteGroup routes) => routes.Get("/distribution/{**image}", GetAsync);
+    public static void Map(RouteGroup<DistributionRoutes> routes) => routes.Get("/distribution/{**image}", static (r, request) => r.GetAsync(request));
 
-    private static async Task GetAsync(EngineRequest request)
+    private async Task GetAsync(EngineRequest request)
     {
         string path = request.Path("image");
         if (!path.EndsWith(End, StringComparison.Ordinal))
@@ -27,7 +28,7 @@ internal static class DistributionRoutes
         try
         {
             // The engine also knows the mirrors and the certificates of the registries.
-            await request.Engine.ForwardAsync(request);
+            await engine.ForwardAsync(request);
             return;
         }
         catch (EngineApiException e) when (e.Status == StatusCodes.Status503ServiceUnavailable && !request.Http.Response.HasStarted)
@@ -38,11 +39,11 @@ internal static class DistributionRoutes
         await request.WriteAsync(await ReadAsync(request, path[..^End.Length]));
     }
 
-    private static async Task<DockerDistribution> ReadAsync(EngineRequest request, string image)
+    private async Task<DockerDistribution> ReadAsync(EngineRequest request, string image)
     {
         try
         {
-            ImageManifest manifest = await request.Get<ImageResolver>().InspectAsync(
+            ImageManifest manifest = await images.InspectAsync(
                 image, RegistryHeader.Decode(RegistryHeader.Read(request)), request.Aborted);
             return new DockerDistribution
             {

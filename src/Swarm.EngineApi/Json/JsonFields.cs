@@ -90,4 +90,13 @@ internal static class JsonFields
 
     /// <summary>Creates a list. The items can belong to other lists.</summary>
     public static JsonArray ToJson(this IEnumerable<JsonNode?> items) => new([.. items.Select(static item => item?.DeepClone())]);
+
+    /// <summary>Adds items to a list that can be null. A missing field stays missing.</summary>
+    public static void AppendItems(this JsonObject value, string name, IEnumerable<JsonNode?> items)
+    {
+        if (value.ContainsKey(name))
+        {
+            value[name] = value.GetItems(name).Concat(items).ToJson();
+        }
+    }
 }

@@ -7,14 +7,13 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Objects;
 using Swarm.Manager;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Logs;
 
 /// <summary>The routes for the output of services and tasks.</summary>
-internal static class LogRoutes
+internal sealed class LogRoutes(ClusterAccess cluster)
 {
     private const string RawStream = "application/vnd.docker.raw-stream";
     private const string MultiplexedStream = "application/vnd.docker.multiplexed-stream";
@@ -22,35 +21,37 @@ internal static class LogRoutes
     // Older clients expect the same type for streams with and without frames.
     private static readonly ApiVersion FirstWithMultiplexedType = new(1, 42);
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<LogRoutes> routes)
     {
-        routes.Get("/services/{id}/logs", static async request =>
-        {
-            LogQuery query = LogQuery.Read(request);
-            Service service = ClusterObjects.Find<Service>(await request.ReadStateAsync(), "service", request.Path("id"));
-            var selector = new LogSelector { ServiceIds = { service.Id } };
-            await SendAsync(request, query, selector, service.Spec?.Task?.Container?.Tty == true);
-        });
-        routes.Get("/tasks/{id}/logs", static async request =>
-        {
-            LogQuery query = LogQuery.Read(request);
-            ApiTask task = ClusterObjects.Find<ApiTask>(await request.ReadStateAsync(), "task", request.Path("id"));
-            var selector = new LogSelector { TaskIds = { task.Id } };
-            await SendAsync(request, query, selector, task.Spec?.Container?.Tty == true);
-        });
+        routes.Get("/services/{id}/logs", static (r, request) => r.ReadServiceAsync(request));
+        routes.Get("/tasks/{id}/logs", static (r, request) => r.ReadTaskAsync(request));
+    }
+
+    private async Task ReadServiceAsync(EngineRequest request)
+    {
+        LogQuery query = LogQuery.Read(request);
+        Service service = await cluster.FindAsync<Service>(request, "service");
+        await SendAsync(request, query, new LogSelector { ServiceIds = { service.Id } }, service.Spec?.Task?.Container?.Tty == true);
+    }
+
+    private async Task ReadTaskAsync(EngineRequest request)
+    {
+        LogQuery query = LogQuery.Read(request);
+        ApiTask task = await cluster.FindAsync<ApiTask>(request, "task");
+        await SendAsync(request, query, new LogSelector { TaskIds = { task.Id } }, task.Spec?.Container?.Tty == true);
     }
 
     // If the client stops reading, this method stops, too. The manager then keeps a limited number of lines, and reports how many it
     // dropped.
-    private static async Task SendAsync(EngineRequest request, LogQuery query, LogSelector selector, bool isTerminal)
+    private async Task SendAsync(EngineRequest request, LogQuery query, LogSelector selector, bool isTerminal)
     {
         HttpContext http = request.Http;
-        SwarmManager manager = request.Node.Manager;
+        SwarmManager manager = cluster.Manager;
         var contexts = new LogContexts(() => manager.Writer.Committed, selector);
         using CancellationTokenSource stop = LongRequest.CreateStop(http);
         var message = new SubscribeLogsRequest { Selector = selector, Options = query.Options };
         using AsyncServerStreamingCall<SubscribeLogsMessage> call =
-            new Api.Logs.LogsClient(request.Client.Invoker).SubscribeLogs(message, cancellationToken: stop.Token);
+            new Api.Logs.LogsClient(cluster.GetClient(request).Invoker).SubscribeLogs(message, cancellationToken: stop.Token);
         bool hasMultiplexedType = !isTerminal && request.Version >= FirstWithMultiplexedType;
         await LongRequest.StartResponseAsync(http, hasMultiplexedType ? MultiplexedStream : RawStream);
 

@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
@@ -15,20 +16,20 @@ namespace Swarm.EngineApi.Networks;
 /// The routes with which users connect their containers to networks of the cluster. The engine knows each of them under the id of its own
 /// network. So these routes replace the references of users, and forward the request.
 /// </summary>
-internal static class ConnectionRoutes
+internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine, TimeProvider time)
 {
     // The node creates a new network in its engine in the background.
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(100);
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<ConnectionRoutes> routes)
     {
-        routes.Post("/containers/create", CreateAsync);
-        routes.Post("/networks/{id}/connect", ConnectAsync);
-        routes.Post("/networks/{id}/disconnect", DisconnectAsync);
+        routes.Post("/containers/create", static (r, request) => r.CreateAsync(request));
+        routes.Post("/networks/{id}/connect", static (r, request) => r.ConnectAsync(request));
+        routes.Post("/networks/{id}/disconnect", static (r, request) => r.DisconnectAsync(request));
     }
 
-    private static async Task CreateAsync(EngineRequest request)
+    private async Task CreateAsync(EngineRequest request)
     {
         JsonObject? body = await request.TryReadObjectAsync();
         JsonNode? host = body.Get("HostConfig");
@@ -56,22 +57,22 @@ internal static class ConnectionRoutes
             request.SetBody(body!);
         }
 
-        await request.Engine.ForwardAsync(request);
+        await engine.ForwardAsync(request);
     }
 
-    private static async Task ConnectAsync(EngineRequest request)
+    private async Task ConnectAsync(EngineRequest request)
     {
         string? name = await FindAsync(request, request.Path("id"), isNew: true);
         if (name is not null && (await request.TryReadObjectAsync())?["Container"] is JsonValue value && value.TryGetValue(out string? container))
         {
             // If a container that does not run is already in the network, an engine ignores the new aliases and addresses. For networks of the
             // cluster, Docker replaces the old ones.
-            using JsonDocument? found = await request.Engine.GetAsync($"/containers/{Uri.EscapeDataString(container)}/json", request.Aborted);
+            using JsonDocument? found = await engine.GetAsync($"/containers/{Uri.EscapeDataString(container)}/json", request.Aborted);
             if (found is not null && JsonObject.Create(found.RootElement) is { } state && (bool?)state["State"]?["Running"] == false
                 && state["NetworkSettings"]?["Networks"]?[name] is not null)
             {
                 string parameters = new JsonObject { ["Container"] = container }.ToJsonString();
-                using JsonDocument? disconnected = await request.Engine.PostAsync(
+                using JsonDocument? disconnected = await engine.PostAsync(
                     $"/networks/{Uri.EscapeDataString(name)}/disconnect", parameters, request.Aborted);
             }
         }
@@ -79,10 +80,10 @@ internal static class ConnectionRoutes
         await ForwardAsync(request, name);
     }
 
-    private static async Task DisconnectAsync(EngineRequest request) =>
+    private async Task DisconnectAsync(EngineRequest request) =>
         await ForwardAsync(request, await FindAsync(request, request.Path("id"), isNew: false));
 
-    private static Task ForwardAsync(EngineRequest request, string? name)
+    private Task ForwardAsync(EngineRequest request, string? name)
     {
         if (name is not null)
         {
@@ -90,24 +91,23 @@ internal static class ConnectionRoutes
             request.Http.Request.Path = $"{path[..path.IndexOf("/networks/", StringComparison.Ordinal)]}/networks/{name}{path[path.LastIndexOf('/')..]}";
         }
 
-        return request.Engine.ForwardAsync(request);
+        return engine.ForwardAsync(request);
     }
 
     // Finds the name of the engine's network through which containers join a network of the cluster. Returns null for all other networks.
-    private static async Task<string?> FindAsync(EngineRequest request, string reference, bool isNew)
+    private async Task<string?> FindAsync(EngineRequest request, string reference, bool isNew)
     {
         if (reference is "" or "default" or "none" or NetworkObjects.Host or NetworkObjects.Bridge || reference.Contains(':', StringComparison.Ordinal))
         {
             return null;
         }
 
-        Network? network = await NetworkRoutes.TryReadStateAsync(request) is { } state
+        Network? network = await cluster.TryReadAsync(request) is { } state
             ? ClusterObjects.TryFind<Network>(state, "network", reference) : null;
-        TimeProvider time = request.Get<TimeProvider>();
         long start = time.GetTimestamp();
         while (true)
         {
-            IReadOnlyList<JsonElement> networks = await LocalNetworks.ListAsync(request);
+            IReadOnlyList<JsonElement> networks = await engine.ListNetworksAsync("", request.Aborted);
             if (networks.Any(n => LocalNetworks.GetText(n, "Name") == reference && LocalNetworks.GetClusterNetworkId(n) is null))
             {
                 return null;
@@ -136,7 +136,7 @@ internal static class ConnectionRoutes
 
             // A worker cannot know whether a network is new or does not exist.
             bool canAppear = network is { Spec.Attachable: true } ? !network.IsNodeLocal()
-                : isNew && request.Node.Node.Status.State == SwarmNodeState.Worker
+                : isNew && cluster.Node.Status.State == SwarmNodeState.Worker
                     && !networks.Any(n => LocalNetworks.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
             if (!canAppear || networks.Count == 0 || time.GetElapsedTime(start) >= MaxWait)
             {
@@ -159,5 +159,5 @@ internal static class ConnectionRoutes
     }
 
     private static DateTimeOffset GetCreation(JsonElement network) =>
-        network.TryGetProperty("Created", out JsonElement created) && created.TryGetDateTimeOffset(out DateTimeOffset time) ? time : default;
+        network.TryGetProperty("Created", out JsonElement created) && created.TryGetDateTimeOffset(out DateTimeOffset value) ? value : default;
 }

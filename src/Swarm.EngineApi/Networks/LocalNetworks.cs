@@ -3,7 +3,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Forwarding;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -14,31 +14,26 @@ namespace Swarm.EngineApi.Networks;
 internal static class LocalNetworks
 {
     /// <summary>Gets the networks of the engine.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="query">The query with the filters. Default: all networks.</param>
     /// <returns>The networks. Empty if the engine does not respond.</returns>
-    public static async Task<IReadOnlyList<JsonElement>> ListAsync(EngineRequest request, string query = "")
+    public static async Task<IReadOnlyList<JsonElement>> ListNetworksAsync(this INodeEngine engine, string query, CancellationToken cancellationToken)
     {
-        using JsonDocument? list = await request.Engine.GetAsync("/networks" + query, request.Aborted);
+        using JsonDocument? list = await engine.GetAsync("/networks" + query, cancellationToken);
         return list is { RootElement.ValueKind: JsonValueKind.Array }
             ? [.. list.RootElement.EnumerateArray().Select(static network => network.Clone())]
             : [];
     }
 
     /// <summary>Gets the containers of this node in a network of the cluster.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="network">The network of the cluster.</param>
-    /// <param name="node">This node.</param>
     /// <returns>
     /// The containers by id, as the engine describes them. And the load balancer of the node, as Docker describes it. Null if there are none.
     /// </returns>
     /// <remarks>The engine can have two networks for the network, if the name of the first one was in use.</remarks>
-    public static async Task<JsonElement?> GetContainersAsync(EngineRequest request, Network network, Node? node)
+    public static async Task<JsonElement?> GetContainersAsync(this INodeEngine engine, Network network, Node? node, CancellationToken cancellationToken)
     {
         var all = new JsonObject();
-        foreach (JsonElement joined in (await ListAsync(request)).Where(n => GetClusterNetworkId(n) == network.Id))
+        foreach (JsonElement joined in (await engine.ListNetworksAsync("", cancellationToken)).Where(n => GetClusterNetworkId(n) == network.Id))
         {
-            using JsonDocument? details = await request.Engine.GetAsync($"/networks/{GetText(joined, "Id")}", request.Aborted);
+            using JsonDocument? details = await engine.GetAsync($"/networks/{GetText(joined, "Id")}", cancellationToken);
             if (details?.RootElement.TryGetProperty("Containers", out JsonElement containers) == true
                 && containers.ValueKind == JsonValueKind.Object)
             {
@@ -66,12 +61,10 @@ internal static class LocalNetworks
     /// Finds the network of the engine through which the containers of this node join a network of the cluster. The engine knows only a local
     /// network. Tools in containers find the address for other nodes by the scope, also on workers.
     /// </summary>
-    /// <param name="request">The request.</param>
-    /// <param name="id">The id that the engine shows for a container.</param>
     /// <returns>The network, with the scope and the driver of the cluster. Null if the id belongs to no such network.</returns>
-    public static async Task<JsonElement?> FindJoinedAsync(EngineRequest request, string id)
+    public static async Task<JsonElement?> FindJoinedNetworkAsync(this INodeEngine engine, string id, CancellationToken cancellationToken)
     {
-        using JsonDocument? found = await request.Engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", request.Aborted);
+        using JsonDocument? found = await engine.GetAsync($"/networks/{Uri.EscapeDataString(id)}", cancellationToken);
         if (found is not { RootElement.ValueKind: JsonValueKind.Object } || GetClusterNetworkId(found.RootElement) is null)
         {
             return null;
@@ -85,8 +78,8 @@ internal static class LocalNetworks
     }
 
     /// <summary>Gets whether a user of the engine has created a network with this name.</summary>
-    public static async Task<bool> HasNameAsync(EngineRequest request, string name) =>
-        (await ListAsync(request)).Any(n => GetText(n, "Name") == name && GetClusterNetworkId(n) is null);
+    public static async Task<bool> HasNetworkAsync(this INodeEngine engine, string name, CancellationToken cancellationToken) =>
+        (await engine.ListNetworksAsync("", cancellationToken)).Any(n => GetText(n, "Name") == name && GetClusterNetworkId(n) is null);
 
     /// <summary>Gets the id of the network of the cluster that a network of the engine belongs to. Null if there is none.</summary>
     public static string? GetClusterNetworkId(JsonElement network) =>

@@ -6,6 +6,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
@@ -15,22 +16,22 @@ using Swarm.Store;
 namespace Swarm.EngineApi.Networks;
 
 /// <summary>The routes of networks. A list contains the networks of the cluster and of the node's Docker Engine.</summary>
-internal static class NetworkRoutes
+internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, TimeProvider time)
 {
     private const string Kind = "network";
 
     private static readonly ApiVersion FirstWithIpv4Option = new(1, 48);
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<NetworkRoutes> routes)
     {
-        routes.Get("/networks", ListAsync);
-        routes.Get("/networks/{id}", GetAsync);
-        routes.Post("/networks/create", CreateAsync);
-        routes.Post("/networks/prune", PruneAsync);
-        routes.Delete("/networks/{id}", RemoveAsync);
+        routes.Get("/networks", static (r, request) => r.ListAsync(request));
+        routes.Get("/networks/{id}", static (r, request) => r.GetAsync(request));
+        routes.Post("/networks/create", static (r, request) => r.CreateAsync(request));
+        routes.Post("/networks/prune", static (r, request) => r.PruneAsync(request));
+        routes.Delete("/networks/{id}", static (r, request) => r.RemoveAsync(request));
     }
 
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("dangling", "driver", "id", "label", "name", "scope", "type");
         if (filters["type"].FirstOrDefault(static type => type is not ("builtin" or "custom")) is { } unknown)
@@ -41,7 +42,7 @@ internal static class NetworkRoutes
         bool? isUnused = filters.GetFlag("dangling");
         var networks = new List<JsonElement>();
         var own = new HashSet<string>(StringComparer.Ordinal);
-        if (await TryReadStateAsync(request) is { } state)
+        if (await cluster.TryReadAsync(request) is { } state)
         {
             foreach (Network network in ClusterObjects.InOrder(state.All<Network>().Where(static n => !IsPredefined(n))))
             {
@@ -54,29 +55,29 @@ internal static class NetworkRoutes
             }
         }
 
-        IReadOnlyList<JsonElement> others = await LocalNetworks.ListAsync(request, request.Http.Request.QueryString.Value ?? "");
+        IReadOnlyList<JsonElement> others = await engine.ListNetworksAsync(request.Http.Request.QueryString.Value ?? "", request.Aborted);
         networks.AddRange(others.Where(n => LocalNetworks.GetClusterNetworkId(n) is not { } id || !own.Contains(id)));
         await request.WriteAsync(networks);
     }
 
-    private static async Task GetAsync(EngineRequest request)
+    private async Task GetAsync(EngineRequest request)
     {
         bool isVerbose = request.StrictFlag("verbose");
         string scope = request.Query("scope");
         if (await FindAsync(request, scope) is not (var state, { } network))
         {
-            if (scope.Length == 0 && await LocalNetworks.FindJoinedAsync(request, request.Path("id")) is { } joined)
+            if (scope.Length == 0 && await engine.FindJoinedNetworkAsync(request.Path("id"), request.Aborted) is { } joined)
             {
                 await request.WriteAsync(joined);
                 return;
             }
 
-            await request.ForwardAsync(Kind, request.Path("id"));
+            await engine.ForwardAsync(request, Kind, request.Path("id"));
             return;
         }
 
         DockerNetworkResource resource = NetworkResourceMapping.ToDocker(network);
-        resource.Containers = await LocalNetworks.GetContainersAsync(request, network, state.Get<Node>(request.Node.Node.NodeId));
+        resource.Containers = await engine.GetContainersAsync(network, state.Get<Node>(cluster.Node.NodeId), request.Aborted);
         if (isVerbose)
         {
             resource.Peers = NetworkMembers.GetPeers(state, network.Id);
@@ -86,11 +87,11 @@ internal static class NetworkRoutes
         await request.WriteAsync(resource);
     }
 
-    private static async Task CreateAsync(EngineRequest request)
+    private async Task CreateAsync(EngineRequest request)
     {
         DockerNetworkRequest sent = await request.ReadAsync<DockerNetworkRequest>();
         bool isOverlay = sent.Driver == NetworkObjects.Overlay;
-        if (isOverlay && !request.Node.IsManager)
+        if (isOverlay && !cluster.IsManager)
         {
             throw EngineApiException.Forbidden(NodeStates.NoSwarm);
         }
@@ -102,15 +103,15 @@ internal static class NetworkRoutes
             throw EngineApiException.Forbidden($"operation is not permitted on predefined {sent.Name} network ");
         }
 
-        if (await TryReadStateAsync(request) is { } state
-            && (state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await LocalNetworks.HasNameAsync(request, sent.Name))))
+        if (await cluster.TryReadAsync(request) is { } state
+            && (state.GetByName<Network>(sent.Name) is not null || (isOfCluster && await engine.HasNetworkAsync(sent.Name, request.Aborted))))
         {
             throw EngineApiException.Conflict($"network with name {sent.Name} already exists");
         }
 
         if (!isOfCluster)
         {
-            await request.Engine.ForwardAsync(request);
+            await engine.ForwardAsync(request);
             return;
         }
 
@@ -120,30 +121,30 @@ internal static class NetworkRoutes
         }
 
         AddressRangeRules.Check(sent.Ipam, sent.EnableIpv6 ?? false);
-        CreateNetworkResponse created = await request.Control.CreateNetworkAsync(
+        CreateNetworkResponse created = await cluster.Control.CreateNetworkAsync(
             new CreateNetworkRequest { Spec = NetworkResourceMapping.ToSpec(sent) }, cancellationToken: request.Aborted);
         await request.WriteAsync(new DockerNetworkCreated { Id = created.Network.Id }, StatusCodes.Status201Created);
     }
 
-    private static async Task RemoveAsync(EngineRequest request)
+    private async Task RemoveAsync(EngineRequest request)
     {
         if (await FindAsync(request, scope: "") is not (_, { } network))
         {
-            await request.ForwardAsync(Kind, request.Path("id"));
+            await engine.ForwardAsync(request, Kind, request.Path("id"));
             return;
         }
 
-        await request.Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = network.Id }, cancellationToken: request.Aborted);
+        await cluster.Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = network.Id }, cancellationToken: request.Aborted);
         await request.WriteEmptyAsync(StatusCodes.Status204NoContent);
     }
 
     // Removes the unused networks of the cluster, and those of the engine.
-    private static async Task PruneAsync(EngineRequest request)
+    private async Task PruneAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("label", "label!", "until");
-        StoreView? state = await TryReadStateAsync(request);
+        StoreView? state = await cluster.TryReadAsync(request);
         List<string> removed = [];
-        DateTimeOffset? until = filters["until"].Count == 0 ? null : UnixTime.ParseUntil(filters["until"][0], request.Get<TimeProvider>());
+        DateTimeOffset? until = filters["until"].Count == 0 ? null : UnixTime.ParseUntil(filters["until"][0], time);
         foreach (Network network in ClusterObjects.InOrder(state?.All<Network>() ?? []).Where(n =>
             !IsPredefined(n) && !n.IsIngress() && NetworkUse.FindUser(state!, n.Id) is null
             && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
@@ -152,7 +153,7 @@ internal static class NetworkRoutes
         {
             try
             {
-                await request.Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = network.Id }, cancellationToken: request.Aborted);
+                await cluster.Control.RemoveNetworkAsync(new RemoveNetworkRequest { NetworkId = network.Id }, cancellationToken: request.Aborted);
                 removed.Add(ObjectNaming.GetName(network));
             }
             catch (RpcException e) when (e.StatusCode is StatusCode.FailedPrecondition or StatusCode.NotFound)
@@ -164,15 +165,15 @@ internal static class NetworkRoutes
         // The engine also has networks through which containers join the cluster. The node removes them itself. Engines keep only networks that
         // have all these labels. So with labels of the user, they also remove these networks, and the node creates them again.
         string query = (filters.Has("label!") ? filters : filters.With("label!", NetworkObjects.EngineNetworkLabel)).ToQuery();
-        using JsonDocument? engine = await request.Engine.PostAsync("/networks/prune" + query, body: null, request.Aborted);
-        if (engine is null && state is null)
+        using JsonDocument? pruned = await engine.PostAsync("/networks/prune" + query, body: null, request.Aborted);
+        if (pruned is null && state is null)
         {
             // The engine responds with the reason.
-            await request.Engine.ForwardAsync(request);
+            await engine.ForwardAsync(request);
             return;
         }
 
-        if (engine is not null && engine.RootElement.TryGetProperty("NetworksDeleted", out JsonElement names) && names.ValueKind == JsonValueKind.Array)
+        if (pruned is not null && pruned.RootElement.TryGetProperty("NetworksDeleted", out JsonElement names) && names.ValueKind == JsonValueKind.Array)
         {
             removed.AddRange(names.EnumerateArray().Select(static n => n.GetString() ?? ""));
         }
@@ -181,17 +182,17 @@ internal static class NetworkRoutes
     }
 
     // Finds the network that the path names. Returns null if it can only be a network of the engine.
-    private static async Task<(StoreView State, Network Network)?> FindAsync(EngineRequest request, string scope)
+    private async Task<(StoreView State, Network Network)?> FindAsync(EngineRequest request, string scope)
     {
         string reference = request.Path("id");
         if (scope == NetworkResourceMapping.Scope)
         {
-            StoreView cluster = await request.ReadStateAsync();
-            return (cluster, ClusterObjects.Find<Network>(cluster, Kind, reference));
+            StoreView current = await cluster.ReadAsync(request);
+            return (current, ClusterObjects.Find<Network>(current, Kind, reference));
         }
 
         if (scope.Length > 0
-            || await TryReadStateAsync(request) is not { } state
+            || await cluster.TryReadAsync(request) is not { } state
             || ClusterObjects.TryFind<Network>(state, Kind, reference) is not { } network)
         {
             return null;
@@ -203,22 +204,9 @@ internal static class NetworkRoutes
             return null; // Both sides have the networks host and bridge. Users mean those of the engine.
         }
 
-        return isId || !await LocalNetworks.HasNameAsync(request, reference)
+        return isId || !await engine.HasNetworkAsync(reference, request.Aborted)
             ? (state, network)
             : throw EngineApiException.BadRequest($"2 matches found based on name: network {reference} is ambiguous");
-    }
-
-    /// <summary>Reads the state of the cluster. Null on workers, and if the cluster has no leader. Users can then still use their engine.</summary>
-    public static async Task<StoreView?> TryReadStateAsync(EngineRequest request)
-    {
-        try
-        {
-            return request.Node.IsManager ? await request.ReadStateAsync() : null;
-        }
-        catch (SwarmException)
-        {
-            return null;
-        }
     }
 
     private static bool Matches(DockerNetworkResource network, Filters filters) =>

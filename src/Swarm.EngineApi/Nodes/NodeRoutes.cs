@@ -13,39 +13,36 @@ using Version = Swarm.Api.Objects.Version;
 namespace Swarm.EngineApi.Nodes;
 
 /// <summary>The routes of nodes.</summary>
-internal static class NodeRoutes
+internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeSpecs readSpecs)
 {
     private const string Kind = "node";
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<NodeRoutes> routes)
     {
-        routes.Get("/nodes", ListAsync);
-        routes.Get("/nodes/{id}", GetAsync);
-        routes.Post("/nodes/{id}/update", UpdateAsync);
-        routes.Delete("/nodes/{id}", RemoveAsync);
+        routes.Get("/nodes", static (r, request) => r.ListAsync(request));
+        routes.Get("/nodes/{id}", static (r, request) => r.GetAsync(request));
+        routes.Post("/nodes/{id}/update", static (r, request) => r.UpdateAsync(request));
+        routes.Delete("/nodes/{id}", static (r, request) => r.RemoveAsync(request));
     }
 
-    private static async Task<Node> FindAsync(EngineRequest request) =>
-        ClusterObjects.Find<Node>(await request.ReadStateAsync(), Kind, request.Path("id"));
-
-    private static async Task GetAsync(EngineRequest request)
+    private async Task GetAsync(EngineRequest request)
     {
-        Node node = await FindAsync(request);
-        request.Get<ReadNodeSpecs>().Add(node);
-        await request.WriteAsync(NodeMapping.ToDocker((await NodeReader.GetStatusesAsync(request))(node)));
+        Node node = await cluster.FindAsync<Node>(request, Kind);
+        readSpecs.Add(node);
+        await request.WriteAsync(NodeMapping.ToDocker((await cluster.GetStatusesAsync(request))(node)));
     }
 
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("id", "label", "membership", "name", "node.label", "role");
         List<NodeRole> roles = EnumText.ReadFilter<NodeRole>(filters, "role");
         List<Membership> memberships = EnumText.ReadFilter<Membership>(filters, "membership");
-        IEnumerable<Node> stored = (await request.ReadStateAsync()).All<Node>();
-        Func<Node, Node> addStatus = await NodeReader.GetStatusesAsync(request);
+        IEnumerable<Node> stored = (await cluster.ReadAsync(request)).All<Node>();
+        Func<Node, Node> addStatus = await cluster.GetStatusesAsync(request);
         if (filters.Count == 0)
         {
             Node[] all = [.. stored.Select(addStatus)];
-            await request.WriteAsync(request.Get<NodeList>().Write(all), EngineJson.ContentType);
+            await request.WriteAsync(list.Write(all), EngineJson.ContentType);
             return;
         }
 
@@ -64,20 +61,20 @@ internal static class NodeRoutes
         await request.WriteAsync(nodes);
     }
 
-    private static async Task UpdateAsync(EngineRequest request)
+    private async Task UpdateAsync(EngineRequest request)
     {
         DockerNodeSpec sent = await request.ReadAsync<DockerNodeSpec>();
         var version = new Version { Index = request.ObjectVersion(Kind) };
         NodeSpec spec = NodeMapping.ToSpec(sent);
-        Node node = await FindAsync(request);
+        Node node = await cluster.FindAsync<Node>(request, Kind);
         spec.Membership = node.Spec?.Membership ?? Membership.Accepted;
-        if (request.Get<ReadNodeSpecs>().Find(node.Id, version.Index) is { } read)
+        if (readSpecs.Find(node.Id, version.Index) is { } read)
         {
-            await request.Client.Nodes.UpdateAsync(node.Id, stored => Replace(stored, read, spec), request.Aborted);
+            await cluster.GetClient(request).Nodes.UpdateAsync(node.Id, stored => Replace(stored, read, spec), request.Aborted);
         }
         else
         {
-            await request.Control.UpdateNodeAsync(
+            await cluster.Control.UpdateNodeAsync(
                 new UpdateNodeRequest { NodeId = node.Id, NodeVersion = version, Spec = spec }, cancellationToken: request.Aborted);
         }
 
@@ -95,10 +92,10 @@ internal static class NodeRoutes
             (next.Annotations, next.DesiredRole, next.Membership, next.Availability);
     }
 
-    private static async Task RemoveAsync(EngineRequest request)
+    private async Task RemoveAsync(EngineRequest request)
     {
-        Node node = await FindAsync(request);
-        await request.Control.RemoveNodeAsync(
+        Node node = await cluster.FindAsync<Node>(request, Kind);
+        await cluster.Control.RemoveNodeAsync(
             new RemoveNodeRequest { NodeId = node.Id, Force = request.Flag("force") }, cancellationToken: request.Aborted);
         await request.WriteEmptyAsync();
     }

@@ -48,9 +48,9 @@ internal static class ClusterObjects
     /// <param name="filters">The filters.</param>
     /// <param name="id">The id of the object.</param>
     /// <param name="annotations">The name and the labels of the object.</param>
-    public static bool Matches(Filters filters, string id, Annotations? annotations) =>
+    public static bool Matches(Filters filters, string id, string name, Annotations? annotations) =>
         filters.MatchesPrefix("id", id)
-        && filters.MatchesPrefix("name", annotations?.Name ?? "")
+        && filters.MatchesPrefix("name", name)
         && filters.MatchesLabels("label", annotations?.Labels);
 
     /// <summary>Gets whether tasks have a runtime that the client requests. By default, Docker lists only containers.</summary>

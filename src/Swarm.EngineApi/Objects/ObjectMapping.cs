@@ -40,14 +40,6 @@ internal static class ObjectMapping
         return labels;
     }
 
-    /// <summary>Converts the driver of an object.</summary>
-    public static DockerDriver? ToDriver(Driver? driver) =>
-        driver is null ? null : new DockerDriver { Name = driver.Name, Options = ToMap(driver.Options) };
-
-    /// <summary>Converts the driver in a request.</summary>
-    public static Driver? ToDriver(DockerDriver? driver) =>
-        driver is null ? null : new Driver { Name = driver.Name, Options = { driver.Options ?? [] } };
-
     /// <summary>Creates the name and the labels of a spec.</summary>
     public static Annotations ToAnnotations(string name, Dictionary<string, string>? labels) =>
         new() { Name = name, Labels = { labels ?? [] } };

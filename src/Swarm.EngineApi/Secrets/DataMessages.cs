@@ -5,40 +5,15 @@ using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Secrets;
 
-/// <summary>A secret. Responses do not contain its data.</summary>
-internal sealed record DockerSecret : DockerObject
+/// <summary>A secret or a config.</summary>
+internal sealed record DockerData<TSpec> : DockerObject
+    where TSpec : DockerConfigSpec
 {
-    public DockerSecretSpec Spec { get; set; } = new();
-}
-
-/// <summary>The content of a secret.</summary>
-internal sealed record DockerSecretSpec
-{
-    [OmitEmpty]
-    public string Name { get; set; } = "";
-
-    public Dictionary<string, string>? Labels { get; set; }
-
-    [OmitEmpty]
-    public byte[]? Data { get; set; }
-
-    /// <summary>Gets or sets the driver that provides the data. Null if the cluster stores the data.</summary>
-    [OmitEmpty]
-    public DockerDriver? Driver { get; set; }
-
-    /// <summary>Gets or sets the template language. Null if the data is no template.</summary>
-    [OmitEmpty]
-    public DockerDriver? Templating { get; set; }
-}
-
-/// <summary>A config.</summary>
-internal sealed record DockerConfig : DockerObject
-{
-    public DockerConfigSpec Spec { get; set; } = new();
+    public TSpec? Spec { get; set; }
 }
 
 /// <summary>The content of a config.</summary>
-internal sealed record DockerConfigSpec
+internal record DockerConfigSpec
 {
     [OmitEmpty]
     public string Name { get; set; } = "";
@@ -49,6 +24,16 @@ internal sealed record DockerConfigSpec
     public byte[]? Data { get; set; }
 
     /// <summary>Gets or sets the template language. Null if the data is no template.</summary>
+    [JsonPropertyOrder(2)]
     [OmitEmpty]
     public DockerDriver? Templating { get; set; }
+}
+
+/// <summary>The content of a secret.</summary>
+internal sealed record DockerSecretSpec : DockerConfigSpec
+{
+    /// <summary>Gets or sets the driver that provides the data. Null if the cluster stores the data.</summary>
+    [JsonPropertyOrder(1)]
+    [OmitEmpty]
+    public DockerDriver? Driver { get; set; }
 }

@@ -107,6 +107,7 @@ internal static class VersionNames
         stored?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true
         && sent.Labels.TryGetValue(ObjectNaming.StackLabel, out string? other) && stack == other;
 
-    private static Annotations? GetAnnotations(IStoreObject data) =>
+    /// <summary>Gets the stored name and labels of a secret or config.</summary>
+    public static Annotations? GetAnnotations(IStoreObject data) =>
         data is Config config ? config.Spec?.Annotations : (data as Secret)?.Spec?.Annotations;
 }

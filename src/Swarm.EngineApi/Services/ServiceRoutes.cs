@@ -4,11 +4,13 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Images;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Secrets;
+using Swarm.EngineApi.Services.Specs;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
@@ -20,28 +22,28 @@ using Version = Swarm.Api.Objects.Version;
 namespace Swarm.EngineApi.Services;
 
 /// <summary>The routes of services.</summary>
-internal static class ServiceRoutes
+internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, ImageResolver images, TimeProvider time)
 {
     private const string Kind = "service";
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<ServiceRoutes> routes)
     {
-        routes.Get("/services", ListAsync);
-        routes.Get("/services/{id}", GetAsync);
-        routes.Post("/services/create", CreateAsync);
-        routes.Post("/services/{id}/update", UpdateAsync);
-        routes.Delete("/services/{id}", RemoveAsync);
+        routes.Get("/services", static (r, request) => r.ListAsync(request));
+        routes.Get("/services/{id}", static (r, request) => r.GetAsync(request));
+        routes.Post("/services/create", static (r, request) => r.CreateAsync(request));
+        routes.Post("/services/{id}/update", static (r, request) => r.UpdateAsync(request));
+        routes.Delete("/services/{id}", static (r, request) => r.RemoveAsync(request));
     }
 
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("id", "label", "mode", "name", "runtime");
         bool hasStatus = request.Version >= new ApiVersion(1, 41) && request.StrictFlag("status");
-        StoreView state = await request.ReadStateAsync();
+        StoreView state = await cluster.ReadAsync(request);
         List<DockerService> services =
         [
             .. ClusterObjects.InOrder(state.All<Service>())
-                .Where(s => ClusterObjects.Matches(filters, s.Id, s.Spec?.Annotations)
+                .Where(s => ClusterObjects.Matches(filters, s.Id, s.Spec?.Annotations?.Name ?? "", s.Spec?.Annotations)
                     && filters.Matches("mode", GetName(s.Spec?.ModeCase))
                     && ClusterObjects.MatchesRuntime(filters, s.Spec?.Task))
                 .Select(s => Show(state, s)),
@@ -49,7 +51,7 @@ internal static class ServiceRoutes
         if (hasStatus && services.Count > 0)
         {
             // The statuses have the order of the ids.
-            IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus> statuses = await request.Client.Services.GetStatusesAsync(
+            IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus> statuses = await cluster.GetClient(request).Services.GetStatusesAsync(
                 services.Select(static s => s.Id), request.Aborted);
             foreach ((DockerService service, ListServiceStatusesResponse.Types.ServiceStatus status) in services.Zip(statuses))
             {
@@ -60,10 +62,10 @@ internal static class ServiceRoutes
         await request.WriteAsync(services);
     }
 
-    private static async Task GetAsync(EngineRequest request)
+    private async Task GetAsync(EngineRequest request)
     {
         bool insertDefaults = request.StrictFlag("insertDefaults");
-        StoreView state = await request.ReadStateAsync();
+        StoreView state = await cluster.ReadAsync(request);
         Service service = ClusterObjects.Find<Service>(state, Kind, request.Path("id"));
         DockerService shown = Show(state, service, insertDefaults);
         if (shown.UpdateStatus is { State: not "completed" } update)
@@ -88,10 +90,10 @@ internal static class ServiceRoutes
             : service.UpdateStatus.State == UpdateState.Updating ? ServiceProgress.Of(service, tasks).Reason
             : "";
 
-    private static async Task CreateAsync(EngineRequest request)
+    private async Task CreateAsync(EngineRequest request)
     {
         DockerServiceSpec sent = await request.ReadAsync<DockerServiceSpec>();
-        await ServiceNetworks.ResolveAsync(request, await request.ReadStateAsync(), sent);
+        await ResolveNetworksAsync(request, await cluster.ReadAsync(request), sent);
         ServiceSpec spec = ServiceMapping.ToSpec(sent, request.Version);
         if (RegistryHeader.Read(request) is { Length: > 0 } credentials && spec.Task.Container is { } container)
         {
@@ -99,18 +101,18 @@ internal static class ServiceRoutes
         }
 
         List<string>? warnings = await AddDigestAsync(request, spec);
-        CreateServiceResponse created = await request.Control.CreateServiceAsync(
+        CreateServiceResponse created = await cluster.Control.CreateServiceAsync(
             new CreateServiceRequest { Spec = spec }, cancellationToken: request.Aborted);
         warnings = await AddMissingNodesAsync(request, created.Service, warnings);
         await request.WriteAsync(new DockerServiceCreated { Id = created.Service.Id, Warnings = warnings }, StatusCodes.Status201Created);
     }
 
-    private static async Task UpdateAsync(EngineRequest request)
+    private async Task UpdateAsync(EngineRequest request)
     {
         DockerServiceSpec sent = await request.ReadAsync<DockerServiceSpec>();
         var version = new Version { Index = request.ObjectVersion(Kind) };
-        StoreView state = await request.ReadStateAsync();
-        await ServiceNetworks.ResolveAsync(request, state, sent);
+        StoreView state = await cluster.ReadAsync(request);
+        await ResolveNetworksAsync(request, state, sent);
 
         // Docker checks the spec first.
         Service? stored = ClusterObjects.TryFind<Service>(state, Kind, request.Path("id"));
@@ -132,19 +134,36 @@ internal static class ServiceRoutes
             "previous" => Rollback.Previous,
             var other => throw EngineApiException.ServerError($"unrecognized rollback option {other}"),
         };
-        UpdateServiceResponse updated = await request.Control.UpdateServiceAsync(
+        UpdateServiceResponse updated = await cluster.Control.UpdateServiceAsync(
             new UpdateServiceRequest { ServiceId = stored.Id, ServiceVersion = version, Spec = spec, Rollback = rollback },
             cancellationToken: request.Aborted);
         warnings = await AddMissingNodesAsync(request, updated.Service, warnings);
         await request.WriteAsync(new DockerServiceUpdated { Warnings = warnings });
     }
 
-    private static async Task RemoveAsync(EngineRequest request)
+    private async Task RemoveAsync(EngineRequest request)
     {
-        Service service = ClusterObjects.Find<Service>(await request.ReadStateAsync(), Kind, request.Path("id"));
-        await request.Control.RemoveServiceAsync(new RemoveServiceRequest { ServiceId = service.Id }, cancellationToken: request.Aborted);
+        Service service = await cluster.FindAsync<Service>(request, Kind);
+        await cluster.Control.RemoveServiceAsync(new RemoveServiceRequest { ServiceId = service.Id }, cancellationToken: request.Aborted);
         await request.WriteEmptyAsync();
     }
+
+    // Replaces the names of networks by ids, because clients can send both.
+    private async Task ResolveNetworksAsync(EngineRequest request, IStoreReader state, DockerServiceSpec spec)
+    {
+        foreach (DockerNetworkAttachmentConfig network in (spec.TaskTemplate.Networks ?? []).Concat(spec.Networks ?? []))
+        {
+            network.Target = ClusterObjects.TryFind<Network>(state, "network", network.Target)?.Id
+                ?? throw await RejectNetworkAsync(request, network.Target);
+        }
+    }
+
+    private async Task<EngineApiException> RejectNetworkAsync(EngineRequest request, string name) =>
+        await engine.HasNetworkAsync(name, request.Aborted)
+            ? EngineApiException.Forbidden(
+                $"The network {name} cannot be used with services. Only networks scoped to the swarm can be used, "
+                    + "such as those created with the overlay driver.")
+            : EngineApiException.NotFound("network", name);
 
     // Responses do not contain the credentials, so a client cannot send them back.
     private static PullOptions? GetPullOptions(EngineRequest request, Service stored)
@@ -164,7 +183,7 @@ internal static class ServiceRoutes
     }
 
     // Newer clients find the digest themselves.
-    private static async Task<List<string>?> AddDigestAsync(EngineRequest request, ServiceSpec spec)
+    private async Task<List<string>?> AddDigestAsync(EngineRequest request, ServiceSpec spec)
     {
         if (request.Version >= new ApiVersion(1, 30) || spec.Task.Container is not { } container)
         {
@@ -173,7 +192,7 @@ internal static class ServiceRoutes
 
         try
         {
-            ResolvedImage image = await request.Get<ImageResolver>().ResolveAsync(
+            ResolvedImage image = await images.ResolveAsync(
                 container.Image, RegistryHeader.Decode(container.PullOptions?.RegistryAuth), request.Aborted);
             container.Image = image.Reference;
             return null;
@@ -190,15 +209,15 @@ internal static class ServiceRoutes
     }
 
     // A global service without a suitable node has no task that could show a reason. The docker command would wait without a word.
-    private static async Task<List<string>?> AddMissingNodesAsync(EngineRequest request, Service service, List<string>? warnings)
+    private async Task<List<string>?> AddMissingNodesAsync(EngineRequest request, Service service, List<string>? warnings)
     {
-        if (service.Spec.ModeCase is not (Mode.Global or Mode.GlobalJob) || await NetworkRoutes.TryReadStateAsync(request) is not { } state)
+        if (service.Spec.ModeCase is not (Mode.Global or Mode.GlobalJob) || await cluster.TryReadAsync(request) is not { } state)
         {
             return warnings;
         }
 
         Node[] nodes = [.. state.All<Node>()];
-        ServiceStory story = ServiceStory.Of(service, [], nodes, request.Get<TimeProvider>().GetUtcNow());
+        ServiceStory story = ServiceStory.Of(service, [], nodes, time.GetUtcNow());
         return story.MissingNodes is not [var first, ..] || story.MissingNodes.Count < nodes.Length ? warnings
             : [.. warnings ?? [], $"service {service.Spec.Annotations.Name} waits, because no node can run it. {first.Node}: {first.Text}"];
     }

@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
-using Microsoft.Extensions.Options;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone;
 
@@ -12,9 +10,6 @@ internal static class StandaloneRequests
 {
     /// <summary>The pattern for the rest of a path. References to objects can contain slashes, as in <c>node-1/web</c>.</summary>
     public const string AnyPath = "{**path}";
-
-    /// <summary>Gets the engines.</summary>
-    public static StandaloneCluster Cluster(this EngineRequest request) => request.Get<StandaloneCluster>();
 
     /// <summary>Splits the rest of a path into the reference to an object and the action, as in <c>node-1/web/logs</c>.</summary>
     public static (string Reference, string Action) SplitPath(this EngineRequest request)
@@ -41,12 +36,8 @@ internal static class StandaloneRequests
     /// <exception cref="EngineApiException">The body is not a JSON object, or it is too large.</exception>
     public static async Task<JsonObject> ReadObjectAsync(this EngineRequest request)
     {
-        byte[] body = await JsonBody.ReadAsync(request.Http, request.Get<IOptions<DockerEngineApiOptions>>().Value.MaxBodyBytes);
+        byte[] body = await request.ReadBodyAsync();
         return body.Length == 0 ? new JsonObject()
             : JsonFields.Parse(body) as JsonObject ?? throw EngineApiException.BadRequest("invalid JSON: the body must be an object");
     }
-
-    /// <summary>Sends a JSON value.</summary>
-    public static Task WriteJsonAsync(this EngineRequest request, JsonNode value) =>
-        request.WriteAsync(JsonFields.Write(value), EngineJson.ContentType);
 }

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Standalone;
+using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
+using Swarm.EngineApi.Standalone.Images;
+using Swarm.EngineApi.Standalone.Objects;
+using Swarm.EngineApi.Standalone.Systems;
 
 namespace Microsoft.AspNetCore.Builder;
 
@@ -26,7 +28,11 @@ public static class StandaloneSwarmEndpointExtensions
         }
 
         RouteGroupBuilder group = endpoints.MapGroup("");
-        StandaloneRoutes.Map(new RouteGroup(group));
+        StandaloneContainerRoutes.Map(new(group));
+        StandaloneImageRoutes.Map(new(group));
+        StandaloneNetworkRoutes.Map(new(group));
+        StandaloneVolumeRoutes.Map(new(group));
+        StandaloneSystemRoutes.Map(new(group));
         return group;
     }
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
@@ -18,14 +18,12 @@ internal static class SystemInfo
     private const string OtherSwarm = "WARNING: the Docker Engine of this node belongs to another swarm, so its containers cannot join the "
         + "networks of this swarm. Run 'docker --host ADDRESS swarm leave' with the address of the engine.";
 
-    private static readonly JsonWriterOptions Options = new() { Encoder = GoJsonEncoder.Plain };
-
     /// <summary>Creates the response.</summary>
     /// <param name="engine">The response of the engine. Null if there is none.</param>
     /// <param name="swarm">The state of this node in its cluster.</param>
     /// <param name="problem">The reason why the engine has not responded. Null if it has.</param>
     /// <returns>The JSON text.</returns>
-    public static ReadOnlyMemory<byte> Write(JsonElement? engine, DockerSwarmInfo swarm, string? problem)
+    public static JsonObject Create(JsonElement? engine, DockerSwarmInfo swarm, string? problem)
     {
         List<string> warnings = [];
         if (problem is not null)
@@ -39,55 +37,24 @@ internal static class SystemInfo
             warnings.Add(OtherSwarm);
         }
 
-        var output = new ArrayBufferWriter<byte>();
-        using (var writer = new Utf8JsonWriter(output, Options))
+        JsonObject info = JsonObject.Create(engine ?? DescribeMachine(swarm.NodeId))!;
+        if (info.ContainsKey("Swarm"))
         {
-            writer.WriteStartObject();
-            foreach (JsonProperty property in (engine ?? DescribeMachine(swarm.NodeId)).EnumerateObject())
-            {
-                if (property.Name == "Swarm")
-                {
-                    writer.WritePropertyName(property.Name);
-
-                    // Without the line end.
-                    writer.WriteRawValue(EngineJson.Write(swarm).Span[..^1]);
-                }
-                else if (property.Name == "Warnings" && warnings.Count > 0)
-                {
-                    WriteWarnings(writer, property.Value, warnings);
-                }
-                else
-                {
-                    property.WriteTo(writer);
-                }
-            }
-
-            writer.WriteEndObject();
+            info["Swarm"] = JsonObject.Create(EngineJson.ToElement(swarm));
         }
 
-        output.Write("\n"u8);
-        return output.WrittenMemory;
+        if (warnings.Count > 0)
+        {
+            info.AppendItems("Warnings", warnings.Select(static w => (JsonNode?)w));
+        }
+
+        return info;
     }
 
     private static bool IsInSwarmMode(JsonElement? engine) =>
         engine is { } info
         && info.TryGetProperty("Swarm", out JsonElement swarm) && swarm.ValueKind == JsonValueKind.Object
         && swarm.TryGetProperty("LocalNodeState", out JsonElement state) && state.GetString() is not (null or "" or "inactive");
-
-    private static void WriteWarnings(Utf8JsonWriter writer, JsonElement existing, List<string> added)
-    {
-        writer.WriteStartArray("Warnings");
-        if (existing.ValueKind == JsonValueKind.Array)
-        {
-            foreach (JsonElement warning in existing.EnumerateArray())
-            {
-                warning.WriteTo(writer);
-            }
-        }
-
-        added.ForEach(writer.WriteStringValue);
-        writer.WriteEndArray();
-    }
 
     // The response on a machine without an engine. Clients expect that all these values exist.
     private static JsonElement DescribeMachine(string nodeId) => JsonElement.Parse(

@@ -1,43 +1,91 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Swarm.Api.Objects;
+using Swarm.EngineApi.Clusters;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Volumes;
 
 namespace Swarm.EngineApi.Systems;
 
 /// <summary>
-/// The routes that describe this node: its state and its versions. The response of the engine contains the state of the cluster, too.
+/// The routes that describe this node: its state, its versions and its disk usage. The responses of the engine get the state of the
+/// cluster, too.
 /// </summary>
-internal static class SystemRoutes
+internal sealed class SystemRoutes(ClusterAccess cluster, INodeEngine engine)
 {
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<SystemRoutes> routes)
     {
-        routes.Get("/info", static async request =>
-        {
-            (JsonDocument? engine, string? problem) = await ReadAsync(request, "/info");
-            using (engine)
-            {
-                ReadOnlyMemory<byte> info = SystemInfo.Write(engine?.RootElement, SwarmInfo.Create(request.Node.Node), problem);
-                await request.WriteAsync(info, EngineJson.ContentType);
-            }
-        });
-        routes.Get("/version", static async request =>
-        {
-            (JsonDocument? engine, _) = await ReadAsync(request, "/version");
-            using (engine)
-            {
-                await request.WriteAsync(SystemVersion.Create(engine?.RootElement));
-            }
-        });
-        routes.Get("/system/df", DiskUsage.SendAsync);
+        routes.Head("/_ping", static (r, request) => r.PingAsync(request));
+        routes.Get("/_ping", static (r, request) => r.PingAsync(request));
+        routes.Get("/info", static (r, request) => r.GetInfoAsync(request));
+        routes.Get("/version", static (r, request) => r.GetVersionAsync(request));
+        routes.Get("/system/df", static (r, request) => r.GetDiskUsageAsync(request));
+    }
+
+    private Task PingAsync(EngineRequest request)
+    {
+        request.Http.Response.Headers[EngineLink.IdentityHeader] = EngineLink.Identity;
+        return EngineEndpoint.WritePingAsync(request, NodeStates.GetStateAndRole(cluster.Node.Status));
     }
 
     // Without the engine, the response still describes the cluster.
-    private static async Task<(JsonDocument? Engine, string? Problem)> ReadAsync(EngineRequest request, string path)
+    private async Task GetInfoAsync(EngineRequest request)
     {
-        JsonDocument? engine = await request.Engine.GetAsync(path, request.Version, request.Aborted);
-        return engine?.RootElement.ValueKind == JsonValueKind.Object
-            ? (engine, null)
-            : (null, await request.Engine.FindProblemAsync(request.Aborted) ?? $"the Docker Engine has no valid response to {path}");
+        using JsonDocument? found = await engine.GetAsync("/info", request.Version, request.Aborted);
+        JsonElement? info = AsObject(found);
+        string? problem = info is null ? await engine.FindProblemAsync(request.Aborted) ?? "the Docker Engine has no valid response to /info" : null;
+        await request.WriteJsonAsync(SystemInfo.Create(info, SwarmInfo.Create(cluster.Node), problem));
     }
+
+    private async Task GetVersionAsync(EngineRequest request)
+    {
+        using JsonDocument? found = await engine.GetAsync("/version", request.Version, request.Aborted);
+        await request.WriteAsync(SystemVersion.Create(AsObject(found)));
+    }
+
+    // The engine does not know the volumes of the cluster.
+    private async Task GetDiskUsageAsync(EngineRequest request)
+    {
+        List<JsonElement> volumes = GetVolumes(request);
+        using JsonDocument? found = volumes.Count == 0 ? null
+            : await engine.ReadAsync("/system/df" + request.Http.Request.QueryString, request.Version, request.Aborted);
+        if (found is not null)
+        {
+            JsonObject usage = JsonObject.Create(found.RootElement)!;
+            usage.AppendItems("Volumes", volumes.Select(static v => JsonObject.Create(v)));
+            await request.WriteJsonAsync(usage);
+            return;
+        }
+
+        try
+        {
+            // The engine also responds with the reason if it cannot measure its disk usage.
+            await engine.ForwardAsync(request);
+        }
+        catch (EngineApiException e) when (e.Status == StatusCodes.Status503ServiceUnavailable && !engine.Exists)
+        {
+            await request.WriteAsync(new DockerDiskUsage { Volumes = volumes });
+        }
+    }
+
+    private List<JsonElement> GetVolumes(EngineRequest request)
+    {
+        string?[] types = [.. request.Http.Request.Query["type"]];
+        bool isRequested = types.Length == 0 || types.Contains("volume");
+        return isRequested && request.Version >= VolumeRoutes.FirstVersion && cluster.Node.Manager is { } manager
+            ? [.. ClusterObjects.InOrder(manager.Writer.Committed.All<Volume>()).Select(Describe)]
+            : [];
+    }
+
+    private static JsonElement Describe(Volume volume) => EngineJson.ToElement(VolumeMapping.ToDocker(volume) with
+    {
+        UsageData = new DockerVolumeUsage { RefCount = volume.PublishStatus.Count, Size = volume.VolumeInfo?.CapacityBytes ?? 0 },
+    });
+
+    private static JsonElement? AsObject(JsonDocument? found) => found?.RootElement.ValueKind == JsonValueKind.Object ? found.RootElement : null;
 }

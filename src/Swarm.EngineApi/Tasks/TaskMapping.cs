@@ -72,7 +72,7 @@ internal static class AttachmentMapping
     private static DockerAttachedNetwork ToDocker(Network network) => new DockerAttachedNetwork
     {
         Spec = ToDocker(network.Spec ?? new NetworkSpec(), network.IsIngress()),
-        DriverState = ObjectMapping.ToDriver(network.DriverState) ?? new DockerDriver(),
+        DriverState = ValueMapping.ToDocker(network.DriverState) ?? new DockerDriver(),
         IpamOptions = ToDocker(network.Ipam),
     }.WithIdAndTimes(network);
 
@@ -80,7 +80,7 @@ internal static class AttachmentMapping
     {
         Name = spec.Annotations?.Name ?? "",
         Labels = ObjectMapping.CopyMap(spec.Annotations?.Labels),
-        DriverConfiguration = ObjectMapping.ToDriver(spec.DriverConfig),
+        DriverConfiguration = ValueMapping.ToDocker(spec.DriverConfig),
         Ipv6Enabled = spec.Ipv6Enabled,
         Internal = spec.Internal,
         Attachable = spec.Attachable,
@@ -92,7 +92,7 @@ internal static class AttachmentMapping
 
     private static DockerAttachedIpam? ToDocker(IPAMOptions? stored) => stored is null ? null : new DockerAttachedIpam
     {
-        Driver = ObjectMapping.ToDriver(stored.Driver) ?? new DockerDriver(),
+        Driver = ValueMapping.ToDocker(stored.Driver) ?? new DockerDriver(),
         Configs = [.. stored.Configs.Select(static c =>
             new DockerAttachedSubnet { Subnet = c.Subnet, Range = c.Range, Gateway = c.Gateway })],
     };

@@ -12,22 +12,22 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.EngineApi.Tasks;
 
 /// <summary>The routes of tasks.</summary>
-internal static class TaskRoutes
+internal sealed class TaskRoutes(ClusterAccess cluster)
 {
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<TaskRoutes> routes)
     {
-        routes.Get("/tasks", ListAsync);
-        routes.Get("/tasks/{id}", GetAsync);
+        routes.Get("/tasks", static (r, request) => r.ListAsync(request));
+        routes.Get("/tasks/{id}", static (r, request) => r.GetAsync(request));
     }
 
-    private static async Task GetAsync(EngineRequest request) => await request.WriteAsync(
-        TaskMapping.ToDocker(ClusterObjects.Find<ApiTask>(await request.ReadStateAsync(), "task", request.Path("id"))));
+    private async Task GetAsync(EngineRequest request) => await request.WriteAsync(
+        TaskMapping.ToDocker(await cluster.FindAsync<ApiTask>(request, "task")));
 
     // Each docker command that waits for a service requests the tasks of this service five times per second.
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("_up-to-date", "desired-state", "id", "label", "name", "node", "runtime", "service");
-        StoreView state = await request.ReadStateAsync();
+        StoreView state = await cluster.ReadAsync(request);
         string[] services = [.. filters["service"].Select(reference => ClusterObjects.Find<Service>(state, "service", reference).Id)];
         string[] nodes = [.. filters["node"].Select(reference => ClusterObjects.Find<Node>(state, "node", reference).Id)];
         List<TaskState> states = EnumText.ReadFilter<TaskState>(filters, "desired-state");

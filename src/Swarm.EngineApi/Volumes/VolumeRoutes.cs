@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
@@ -12,37 +13,37 @@ using Version = Swarm.Api.Objects.Version;
 namespace Swarm.EngineApi.Volumes;
 
 /// <summary>The routes of volumes. A list contains the volumes of the cluster and of the node's Docker Engine.</summary>
-internal static class VolumeRoutes
+internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
 {
     /// <summary>The first version with cluster volumes. Older clients do not know them.</summary>
     public static readonly ApiVersion FirstVersion = new(1, 42);
 
     private const string Kind = "volume";
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<VolumeRoutes> routes)
     {
-        routes.Get("/volumes", ListAsync);
-        routes.Get("/volumes/{name}", GetAsync);
-        routes.Post("/volumes/create", CreateAsync);
-        routes.Put("/volumes/{name}", UpdateAsync);
-        routes.Delete("/volumes/{name}", RemoveAsync);
+        routes.Get("/volumes", static (r, request) => r.ListAsync(request));
+        routes.Get("/volumes/{name}", static (r, request) => r.GetAsync(request));
+        routes.Post("/volumes/create", static (r, request) => r.CreateAsync(request));
+        routes.Put("/volumes/{name}", static (r, request) => r.UpdateAsync(request));
+        routes.Delete("/volumes/{name}", static (r, request) => r.RemoveAsync(request));
     }
 
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
         Filters filters = request.ReadFilters("dangling", "driver", "label", "name");
         bool? isUnused = filters.GetFlag("dangling");
-        using JsonDocument? engine = await request.Engine.GetAsync("/volumes" + request.Http.Request.QueryString, request.Aborted);
-        string[] warnings = [.. GetItems(engine, "Warnings").Select(static w => w.GetString() ?? "")];
+        using JsonDocument? local = await engine.GetAsync("/volumes" + request.Http.Request.QueryString, request.Aborted);
+        string[] warnings = [.. GetItems(local, "Warnings").Select(static w => w.GetString() ?? "")];
         var list = new DockerVolumeList
         {
-            Volumes = [.. GetItems(engine, "Volumes")], Warnings = warnings.Length > 0 ? [.. warnings] : null,
+            Volumes = [.. GetItems(local, "Volumes")], Warnings = warnings.Length > 0 ? [.. warnings] : null,
         };
         if (HasClusterVolumes(request))
         {
             try
             {
-                IEnumerable<Volume> volumes = (await request.ReadStateAsync()).All<Volume>();
+                IEnumerable<Volume> volumes = (await cluster.ReadAsync(request)).All<Volume>();
                 list.Volumes.AddRange(ClusterObjects.InOrder(volumes)
                     .Where(v => filters.Matches("driver", v.Spec?.Driver?.Name ?? "")
                         && filters.MatchesLabels("label", v.Spec?.Annotations?.Labels)
@@ -60,7 +61,7 @@ internal static class VolumeRoutes
         await request.WriteAsync(list);
     }
 
-    private static async Task GetAsync(EngineRequest request)
+    private async Task GetAsync(EngineRequest request)
     {
         if (await FindAsync(request) is { } volume)
         {
@@ -72,59 +73,59 @@ internal static class VolumeRoutes
         }
     }
 
-    private static async Task CreateAsync(EngineRequest request)
+    private async Task CreateAsync(EngineRequest request)
     {
         DockerVolumeRequest sent = await request.ReadAsync<DockerVolumeRequest>();
         if (sent.ClusterVolumeSpec is null || request.Version < FirstVersion)
         {
-            await request.Engine.ForwardAsync(request);
+            await engine.ForwardAsync(request);
             return;
         }
 
-        CreateVolumeResponse created = await request.Control.CreateVolumeAsync(
+        CreateVolumeResponse created = await cluster.Control.CreateVolumeAsync(
             new CreateVolumeRequest { Spec = VolumeMapping.ToSpec(sent) }, cancellationToken: request.Aborted);
         await request.WriteAsync(VolumeMapping.ToDocker(created.Volume), StatusCodes.Status201Created);
     }
 
-    private static async Task UpdateAsync(EngineRequest request)
+    private async Task UpdateAsync(EngineRequest request)
     {
-        if (!request.Node.IsManager)
+        if (!cluster.IsManager)
         {
             throw EngineApiException.Unavailable("volume update only valid for cluster volumes, but swarm is unavailable");
         }
 
         var version = new Version { Index = request.ObjectVersion("swarm object") };
         DockerVolumeUpdate sent = await request.ReadAsync<DockerVolumeUpdate>();
-        Volume volume = ClusterObjects.Find<Volume>(await request.ReadStateAsync(), Kind, request.Path("name"));
+        Volume volume = ClusterObjects.Find<Volume>(await cluster.ReadAsync(request), Kind, request.Path("name"));
         VolumeSpec spec = volume.Spec.ShallowCopy();
         if (sent.Spec is { Availability.Length: > 0 } changed)
         {
             spec.Availability = EnumText.Read<VolumeSpec.Types.VolumeAvailability>(changed.Availability, "Availability");
         }
 
-        await request.Control.UpdateVolumeAsync(
+        await cluster.Control.UpdateVolumeAsync(
             new UpdateVolumeRequest { VolumeId = volume.Id, VolumeVersion = version, Spec = spec }, cancellationToken: request.Aborted);
         await request.WriteEmptyAsync();
     }
 
-    private static async Task RemoveAsync(EngineRequest request)
+    private async Task RemoveAsync(EngineRequest request)
     {
         bool force = request.Flag("force");
         if (await FindAsync(request) is { } volume)
         {
             // An engine that does not respond can have a volume with this name, which has priority.
-            if (volume.Id != request.Path("name") && request.HasEngine
-                && !await request.Engine.IsMissingAsync(GetEnginePath(request), request.Aborted))
+            if (volume.Id != request.Path("name") && engine.IsConfigured
+                && !await engine.IsMissingAsync(GetEnginePath(request), request.Aborted))
             {
                 await ForwardAsync(request, mayBeMissing: force);
                 return;
             }
 
-            await request.Control.RemoveVolumeAsync(
+            await cluster.Control.RemoveVolumeAsync(
                 new RemoveVolumeRequest { VolumeId = volume.Id, Force = force }, cancellationToken: request.Aborted);
             await request.WriteEmptyAsync(StatusCodes.Status204NoContent);
         }
-        else if (force && !request.HasEngine)
+        else if (force && !engine.IsConfigured)
         {
             await request.WriteEmptyAsync(StatusCodes.Status204NoContent);
         }
@@ -134,35 +135,35 @@ internal static class VolumeRoutes
         }
     }
 
-    private static JsonElement[] GetItems(JsonDocument? engine, string name) =>
-        engine is not null && engine.RootElement.TryGetProperty(name, out JsonElement items) && items.ValueKind == JsonValueKind.Array
+    private static JsonElement[] GetItems(JsonDocument? local, string name) =>
+        local is not null && local.RootElement.TryGetProperty(name, out JsonElement items) && items.ValueKind == JsonValueKind.Array
             ? [.. items.EnumerateArray()]
             : [];
 
-    private static bool HasClusterVolumes(EngineRequest request) => request.Version >= FirstVersion && request.Node.IsManager;
+    private bool HasClusterVolumes(EngineRequest request) => request.Version >= FirstVersion && cluster.IsManager;
 
     // Both sides can have a volume with this name. As in Docker, the volume of the engine has priority.
-    private static async Task<Volume?> FindAsync(EngineRequest request)
+    private async Task<Volume?> FindAsync(EngineRequest request)
     {
         if (!HasClusterVolumes(request))
         {
             return null;
         }
 
-        using JsonDocument? engine = await request.Engine.GetAsync(GetEnginePath(request), request.Aborted);
-        return engine is null ? ClusterObjects.TryFind<Volume>(await request.ReadStateAsync(), Kind, request.Path("name")) : null;
+        using JsonDocument? local = await engine.GetAsync(GetEnginePath(request), request.Aborted);
+        return local is null ? ClusterObjects.TryFind<Volume>(await cluster.ReadAsync(request), Kind, request.Path("name")) : null;
     }
 
     // As in Docker, the error has the text of the cluster if nobody has the volume.
-    private static async Task ForwardAsync(EngineRequest request, bool mayBeMissing = false)
+    private async Task ForwardAsync(EngineRequest request, bool mayBeMissing = false)
     {
         string name = request.Path("name");
-        if (!mayBeMissing && HasClusterVolumes(request) && await request.Engine.IsMissingAsync(GetEnginePath(request), request.Aborted))
+        if (!mayBeMissing && HasClusterVolumes(request) && await engine.IsMissingAsync(GetEnginePath(request), request.Aborted))
         {
             throw EngineApiException.NotFound(Kind, name);
         }
 
-        await request.ForwardAsync(Kind, name);
+        await engine.ForwardAsync(request, Kind, name);
     }
 
     private static string GetEnginePath(EngineRequest request) => $"/volumes/{Uri.EscapeDataString(request.Path("name"))}";

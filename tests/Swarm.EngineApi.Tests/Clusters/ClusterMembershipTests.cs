@@ -55,7 +55,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
         EngineApp second = await _kit.StartAsync("node2");
         var options = new HoldingOptions();
         using var membership = new ClusterMembership(
-            new ClusterAccess(second.Node), options, NullLogger<ClusterMembership>.Instance);
+            new ClusterAccess(second.Node, TimeProvider.System), options, NullLogger<ClusterMembership>.Instance);
         var join = new DockerJoinRequest
         {
             ListenAddr = $"10.0.0.{second.Place.Number}:2377",
@@ -81,7 +81,7 @@ public sealed class ClusterMembershipTests : IAsyncDisposable
     {
         EngineApp app = await _kit.StartAsync(time: new FakeTimeProvider());
         using var membership = new ClusterMembership(
-            new ClusterAccess(app.Node),
+            new ClusterAccess(app.Node, TimeProvider.System),
             Options.Create(new DockerEngineApiOptions { JoinTimeout = TestLimits.Hang }),
             NullLogger<ClusterMembership>.Instance);
         var join = new DockerJoinRequest

@@ -156,7 +156,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
     public async Task Memory_ForHistoryAndSlowClients_IsLimited()
     {
         EngineApp app = await _kit.StartAsync();
-        using var events = new ClusterEvents(new ClusterAccess(app.Node), TimeProvider.System);
+        using var events = new ClusterEvents(new ClusterAccess(app.Node, TimeProvider.System), TimeProvider.System);
         var all = new EventFilter(Filters.None);
         using EventSubscription slow = events.Subscribe(all);
 
@@ -176,7 +176,7 @@ public sealed class EventRoutesTests : IAsyncDisposable
     public async Task Manager_AfterTheNodeLeftItsCluster_IsNotKept()
     {
         EngineApp app = await _kit.StartManagerAsync();
-        using var events = new ClusterEvents(new ClusterAccess(app.Node), TimeProvider.System);
+        using var events = new ClusterEvents(new ClusterAccess(app.Node, TimeProvider.System), TimeProvider.System);
         events.Subscribe(new EventFilter(Filters.None)).Dispose();
         Assert.True(events.HasManager);
 

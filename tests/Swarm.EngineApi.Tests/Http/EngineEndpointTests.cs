@@ -21,23 +21,23 @@ public sealed class EngineEndpointTests : IAsyncLifetime
         configure: static services => services.Configure<DockerEngineApiOptions>(static o => o.MaxBodyBytes = MaxBodyBytes),
         map: static routes =>
         {
-            routes.Post("/test/echo", static async request => await request.WriteAsync(await request.ReadAsync<DockerDriver>(), 201));
-            routes.Post("/test/forwarded", static async request =>
+            routes.Post("/test/echo", static async (_, request) => await request.WriteAsync(await request.ReadAsync<DockerDriver>(), 201));
+            routes.Post("/test/forwarded", static async (_, request) =>
             {
                 await request.ReadAsync<DockerDriver>();
                 using var reader = new StreamReader(request.Http.Request.Body);
                 await request.WriteAsync(Encoding.UTF8.GetBytes(await reader.ReadToEndAsync(request.Aborted)), "text/plain");
             });
-            routes.Get("/test/{id}/version", static request => request.WriteAsync($"{request.Path("id")} {request.Version}"));
-            routes.Get("/test/number", static request => request.WriteAsync($"{request.ObjectVersion("service")}"));
-            routes.Get("/test/secret", static request => request.WriteAsync($"{request.ObjectVersion("secret")}"));
-            routes.Get("/test/flags", static request => request.WriteAsync($"{request.Flag("a")} {request.StrictFlag("b")}"));
-            routes.Get("/test/filters", static request => request.WriteAsync(request.ReadFilters("name")["name"].Single()));
-            routes.Delete("/test/removed", static request => request.WriteEmptyAsync(StatusCodes.Status204NoContent));
-            routes.Delete("/test/empty", static request => request.WriteEmptyAsync());
-            routes.Get("/test/defect", static _ => throw new InvalidOperationException("a defect"));
-            routes.Get("/test/control", static request => request.WriteAsync($"{request.Control}"));
-            routes.Get("/test/broken", static async request =>
+            routes.Get("/test/{id}/version", static (_, request) => request.WriteAsync($"{request.Path("id")} {request.Version}"));
+            routes.Get("/test/number", static (_, request) => request.WriteAsync($"{request.ObjectVersion("service")}"));
+            routes.Get("/test/secret", static (_, request) => request.WriteAsync($"{request.ObjectVersion("secret")}"));
+            routes.Get("/test/flags", static (_, request) => request.WriteAsync($"{request.Flag("a")} {request.StrictFlag("b")}"));
+            routes.Get("/test/filters", static (_, request) => request.WriteAsync(request.ReadFilters("name")["name"].Single()));
+            routes.Delete("/test/removed", static (_, request) => request.WriteEmptyAsync(StatusCodes.Status204NoContent));
+            routes.Delete("/test/empty", static (_, request) => request.WriteEmptyAsync());
+            routes.Get("/test/defect", static (_, _) => throw new InvalidOperationException("a defect"));
+            routes.Get("/test/control", static (cluster, request) => request.WriteAsync($"{cluster.Control}"));
+            routes.Get("/test/broken", static async (_, request) =>
             {
                 await request.Http.Response.WriteAsync("first", request.Aborted);
                 await request.Http.Response.Body.FlushAsync(request.Aborted);

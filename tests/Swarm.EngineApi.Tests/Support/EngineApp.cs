@@ -16,7 +16,7 @@ internal sealed class EngineApp : IAsyncDisposable
     private readonly WebApplication _app;
     private readonly HttpClient _http = new(new SocketsHttpHandler { UseCookies = false }) { Timeout = TestLimits.Hang };
 
-    public EngineApp(EnginePlace place, SwarmNode node, Action<IServiceCollection>? configure, Action<RouteGroup>? map)
+    public EngineApp(EnginePlace place, SwarmNode node, Action<IServiceCollection>? configure, Action<RouteGroup<ClusterAccess>>? map)
     {
         (Place, Node) = (place, node);
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
@@ -29,7 +29,7 @@ internal sealed class EngineApp : IAsyncDisposable
         builder.Services.AddDockerEngineApi();
         _app = builder.Build();
         _app.MapDockerEngineApi();
-        map?.Invoke(new RouteGroup(_app));
+        map?.Invoke(new RouteGroup<ClusterAccess>(_app));
     }
 
     public EnginePlace Place { get; }

@@ -31,7 +31,7 @@ internal sealed class EngineKit : IAsyncDisposable
     public Task<EngineApp> StartAsync(
         string name = "node1",
         Action<IServiceCollection>? configure = null,
-        Action<RouteGroup>? map = null,
+        Action<RouteGroup<ClusterAccess>>? map = null,
         TimeProvider? time = null) => StartAsync(new EnginePlace(name, ++_places), configure, map, time);
 
     /// <summary>Stops a node and its API, and starts them again with the same disk.</summary>
@@ -46,7 +46,7 @@ internal sealed class EngineKit : IAsyncDisposable
     }
 
     /// <summary>Starts a node that creates a cluster.</summary>
-    public async Task<EngineApp> StartManagerAsync(string name = "node1", Action<RouteGroup>? map = null)
+    public async Task<EngineApp> StartManagerAsync(string name = "node1", Action<RouteGroup<ClusterAccess>>? map = null)
     {
         EngineApp app = await StartAsync(name, map: map);
         await app.Node.CreateClusterAsync(TestContext.Current.CancellationToken);
@@ -75,7 +75,7 @@ internal sealed class EngineKit : IAsyncDisposable
     }
 
     private async Task<EngineApp> StartAsync(
-        EnginePlace place, Action<IServiceCollection>? configure, Action<RouteGroup>? map, TimeProvider? time)
+        EnginePlace place, Action<IServiceCollection>? configure, Action<RouteGroup<ClusterAccess>>? map, TimeProvider? time)
     {
         string name = place.Name;
         var mailboxes = new ThreadPoolMailboxFactory(time);

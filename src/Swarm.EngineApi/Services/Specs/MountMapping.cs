@@ -39,7 +39,7 @@ internal static class MountMapping
                 NoCopy = volume.Nocopy,
                 Labels = ObjectMapping.CopyMap(volume.Labels),
                 Subpath = volume.Subpath,
-                DriverConfig = ObjectMapping.ToDriver(volume.DriverConfig),
+                DriverConfig = ValueMapping.ToDocker(volume.DriverConfig),
             }
             : null,
         TmpfsOptions = stored.TmpfsOptions is { } tmpfs
@@ -72,7 +72,7 @@ internal static class MountMapping
                 Nocopy = volume.NoCopy,
                 Labels = { volume.Labels ?? [] },
                 Subpath = volume.Subpath,
-                DriverConfig = ObjectMapping.ToDriver(volume.DriverConfig),
+                DriverConfig = ValueMapping.ToStored(volume.DriverConfig),
             }
             : null,
         TmpfsOptions = sent.TmpfsOptions is { } tmpfs

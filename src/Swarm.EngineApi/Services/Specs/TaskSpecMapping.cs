@@ -41,7 +41,7 @@ internal static class TaskSpecMapping
         RestartPolicy = PolicyMapping.ToDocker(stored.Restart),
         Placement = PolicyMapping.ToDocker(stored.Placement),
         Networks = EndpointMapping.ToDocker(stored.Networks),
-        LogDriver = ObjectMapping.ToDriver(stored.LogDriver),
+        LogDriver = ValueMapping.ToDocker(stored.LogDriver),
         ForceUpdate = stored.ForceUpdate,
         Runtime = stored.RuntimeCase switch
         {
@@ -61,7 +61,7 @@ internal static class TaskSpecMapping
         var spec = new TaskSpec
         {
             Resources = ResourceMapping.ToStored(sent.Resources),
-            LogDriver = ObjectMapping.ToDriver(sent.LogDriver),
+            LogDriver = ValueMapping.ToStored(sent.LogDriver),
             Networks = { EndpointMapping.ToStored(sent.Networks) },
             ForceUpdate = sent.ForceUpdate,
         };

@@ -11,13 +11,13 @@ namespace Swarm.EngineApi.Standalone.Containers;
 internal static class ConditionFinder
 {
     /// <summary>Finds the engines for each condition.</summary>
+    /// <param name="cluster">The engines.</param>
     /// <param name="request">The request.</param>
     /// <param name="body">The body. Its references to other objects are changed into names and ids that the engine knows.</param>
     /// <param name="engine">The name of the engine, if the client selected one as in <c>--name node-1/web</c>. Otherwise empty.</param>
     /// <exception cref="EngineApiException">A condition is invalid, or a container does not exist.</exception>
-    public static async Task<List<EngineCondition>> FindConditionsAsync(this EngineRequest request, CreateBody body, string engine)
+    public static async Task<List<EngineCondition>> FindConditionsAsync(this StandaloneCluster cluster, EngineRequest request, CreateBody body, string engine)
     {
-        StandaloneCluster cluster = request.Cluster();
         var conditions = new List<EngineCondition>();
         if (engine.Length > 0)
         {
@@ -33,14 +33,14 @@ internal static class ConditionFinder
         foreach (PlacementExpression affinity in body.Affinities)
         {
             conditions.Add(affinity.Key == "image"
-                ? await FindByImageAsync(request, affinity)
+                ? await FindByImageAsync(cluster, request, affinity)
                 : cluster.Use(state => state.FindByAffinity(affinity)));
         }
 
         var names = new Dictionary<(ReferenceKind, string), string>();
         foreach ((ReferenceKind kind, string name) in body.GetReferences())
         {
-            names[(kind, name)] = await AddReferenceAsync(request, kind, name, conditions);
+            names[(kind, name)] = await AddReferenceAsync(cluster, request, kind, name, conditions);
         }
 
         body.ChangeReferences((kind, name) => names[(kind, name)]);
@@ -49,18 +49,18 @@ internal static class ConditionFinder
 
     // Returns the name of the object on its engine.
     private static async Task<string> AddReferenceAsync(
-        EngineRequest request, ReferenceKind kind, string reference, List<EngineCondition> conditions)
+        StandaloneCluster cluster, EngineRequest request, ReferenceKind kind, string reference, List<EngineCondition> conditions)
     {
         string text = $"{kind.ToString().ToLowerInvariant()} {reference}";
         if (kind == ReferenceKind.Container)
         {
-            FoundContainer found = (await request.FindContainerAsync(reference)).Container;
+            FoundContainer found = (await cluster.FindContainerAsync(request, reference)).Container;
             conditions.Add(new EngineCondition(text, IsPreference: false, new HashSet<string> { found.Engine.Id }));
             return found.Container.Id;
         }
 
-        IReadOnlyList<EngineResult> objects = await request.FindObjectsAsync(
-            kind == ReferenceKind.Network ? StandaloneNetworkRoutes.Start : StandaloneVolumeRoutes.Start, reference);
+        IReadOnlyList<EngineResult> objects = await cluster.FindObjectsAsync(
+            request, kind == ReferenceKind.Network ? StandaloneNetworkRoutes.Start : StandaloneVolumeRoutes.Start, reference);
         (string engine, string name) = StandaloneRequests.SplitReference(reference);
         if (objects.Count > 0)
         {
@@ -70,15 +70,15 @@ internal static class ConditionFinder
         {
             // The engine creates a missing volume. It returns an error for a missing network.
             PlacementExpression selected = PlacementExpression.Parse("constraint", $"node=={engine}");
-            conditions.Add(request.Cluster().Use(state => state.FindByConstraint(selected)));
+            conditions.Add(cluster.Use(state => state.FindByConstraint(selected)));
         }
 
         return name;
     }
 
-    private static async Task<EngineCondition> FindByImageAsync(EngineRequest request, PlacementExpression affinity)
+    private static async Task<EngineCondition> FindByImageAsync(StandaloneCluster cluster, EngineRequest request, PlacementExpression affinity)
     {
-        IReadOnlyList<EngineResult> lists = await request.Cluster().FindAllAsync(request, "/images/json");
+        IReadOnlyList<EngineResult> lists = await cluster.FindAllAsync(request, "/images/json");
         return new EngineCondition(
             $"affinity {affinity}",
             affinity.IsPreference,

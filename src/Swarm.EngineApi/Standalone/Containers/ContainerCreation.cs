@@ -14,13 +14,12 @@ namespace Swarm.EngineApi.Standalone.Containers;
 internal static class ContainerCreation
 {
     /// <summary>Handles <c>POST /containers/create</c>.</summary>
-    public static async Task CreateAsync(EngineRequest request)
+    public static async Task CreateAsync(StandaloneCluster cluster, EngineRequest request)
     {
-        StandaloneCluster cluster = request.Cluster();
         var body = new CreateBody(await request.ReadObjectAsync());
         (string engine, string name) = StandaloneRequests.SplitReference(request.Query("name").TrimStart('/'));
-        List<EngineCondition> conditions = await request.FindConditionsAsync(body, engine);
-        using NameReservation nameReservation = await request.ReserveNameAsync(name);
+        List<EngineCondition> conditions = await cluster.FindConditionsAsync(request, body, engine);
+        using NameReservation nameReservation = await cluster.ReserveNameAsync(name, request.Aborted);
         ApiTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), body.Json, body.Json["HostConfig"]);
         AddPlatform(task, request.Query("platform"));
         (string address, IReadOnlyList<GenericResource> claims) =
@@ -30,14 +29,14 @@ internal static class ContainerCreation
         {
             ContainerClaims.Write(body.Json, claims);
             EngineReply reply = await SendAsync(request, member, body, name);
-            if (reply.IsNotFound && await ImageCopy.TryCopyAsync(request, body.Json.GetText("Image"), member))
+            if (reply.IsNotFound && await ImageCopy.TryCopyAsync(cluster, request, body.Json.GetText("Image"), member))
             {
                 reply = await SendAsync(request, member, body, name);
             }
 
             if (reply.IsSuccess)
             {
-                await AddAsync(request, member, JsonFields.Parse(reply.Body.Span).GetText("Id"));
+                await AddAsync(cluster, request, member, JsonFields.Parse(reply.Body.Span).GetText("Id"));
             }
 
             await reply.SendToAsync(request);
@@ -74,19 +73,14 @@ internal static class ContainerCreation
             .Where(static item => item.Key != "name")
             .Select(static item => KeyValuePair.Create(item.Key, (string?)item.Value.ToString()));
         query = name.Length > 0 ? query.Append(KeyValuePair.Create("name", (string?)name)) : query;
-        var call = new EngineCall(HttpMethod.Post, "/containers/create" + QueryString.Create(query))
-        {
-            Content = EngineCall.CreateJson(body.Json),
-            Version = request.Version,
-        };
-        return member.Client.SendAsync(call, Timeout.InfiniteTimeSpan, request.Aborted);
+        return member.SendAsync(request, HttpMethod.Post, "/containers/create" + QueryString.Create(query), body.Json);
     }
 
     // After the response, the client can use the container immediately, also by its name.
-    private static async Task AddAsync(EngineRequest request, EngineMember member, string id)
+    private static async Task AddAsync(StandaloneCluster cluster, EngineRequest request, EngineMember member, string id)
     {
         ContainerRecord? created = await member.TryRefreshAsync(id, request.Aborted);
-        if (created is null || request.Cluster().Use(state => state.Containers.Count(c => c.Container.Name == created.Name)) == 1)
+        if (created is null || cluster.Use(state => state.Containers.Count(c => c.Container.Name == created.Name)) == 1)
         {
             return;
         }

@@ -9,13 +9,13 @@ namespace Swarm.EngineApi.Standalone.Containers;
 internal static class ContainerFinder
 {
     /// <summary>Finds a container on an engine that responds.</summary>
+    /// <param name="cluster">The engines.</param>
     /// <param name="request">The request.</param>
     /// <param name="reference">The id or the name, for example <c>web</c> or <c>node-1/web</c>.</param>
     /// <exception cref="EngineApiException">There is no such container, there are several, or its engine is gone.</exception>
     public static async Task<(FoundContainer Container, EngineMember Member)> FindContainerAsync(
-        this EngineRequest request, string reference)
+        this StandaloneCluster cluster, EngineRequest request, string reference)
     {
-        StandaloneCluster cluster = request.Cluster();
         IReadOnlyList<FoundContainer> found = cluster.Use(state => state.Find(reference));
         if (found.Count == 0)
         {
@@ -39,9 +39,8 @@ internal static class ContainerFinder
     /// <summary>Reserves a name for a new or renamed container.</summary>
     /// <returns>Ends the reservation.</returns>
     /// <exception cref="EngineApiException">Another container has the name.</exception>
-    public static async Task<NameReservation> ReserveNameAsync(this EngineRequest request, string name)
+    public static async Task<NameReservation> ReserveNameAsync(this StandaloneCluster cluster, string name, CancellationToken cancellationToken)
     {
-        StandaloneCluster cluster = request.Cluster();
         while (true)
         {
             FoundContainer? owner = null;
@@ -52,7 +51,7 @@ internal static class ContainerFinder
 
             // The event about its removal or its new name can be late.
             if (owner is { IsReady: true }
-                && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, request.Aborted))?.Name != name)
+                && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, cancellationToken))?.Name != name)
             {
                 continue;
             }

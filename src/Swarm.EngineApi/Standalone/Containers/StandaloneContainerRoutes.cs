@@ -6,42 +6,32 @@ using Microsoft.Net.Http.Headers;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
-using Swarm.EngineApi.Standalone.Systems;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
 /// <summary>The routes of containers. Most requests go to the engine of their container.</summary>
-internal static class StandaloneContainerRoutes
+internal sealed class StandaloneContainerRoutes(StandaloneCluster cluster)
 {
     private const string Start = "/containers/";
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<StandaloneContainerRoutes> routes)
     {
-        routes.Get(Start + "json", ListAsync);
-        routes.Post(Start + "create", ContainerCreation.CreateAsync);
-        routes.Post(Start + "prune", static request => PruneAsync(request, Start + "prune"));
-        routes.Head(Start + StandaloneRequests.AnyPath, ForwardAsync);
-        routes.Get(Start + StandaloneRequests.AnyPath, ForwardOrChangeAsync);
-        routes.Post(Start + StandaloneRequests.AnyPath, ForwardOrChangeAsync);
-        routes.Put(Start + StandaloneRequests.AnyPath, ForwardAsync);
-        routes.Delete(Start + StandaloneRequests.AnyPath, RemoveAsync);
-        routes.Post("/commit", CommitAsync);
-        routes.Get("/exec/{id}/{action}", ForwardExecAsync);
-        routes.Post("/exec/{id}/{action}", ForwardExecAsync);
+        routes.Get(Start + "json", static (r, request) => r.ListAsync(request));
+        routes.Post(Start + "create", static (r, request) => r.CreateAsync(request));
+        routes.Head(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardAsync(request));
+        routes.Get(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardOrChangeAsync(request));
+        routes.Post(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardOrChangeAsync(request));
+        routes.Put(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardAsync(request));
+        routes.Delete(Start + StandaloneRequests.AnyPath, static (r, request) => r.RemoveAsync(request));
+        routes.Post("/commit", static (r, request) => r.CommitAsync(request));
+        routes.Get("/exec/{id}/{action}", static (r, request) => r.ForwardExecAsync(request));
+        routes.Post("/exec/{id}/{action}", static (r, request) => r.ForwardExecAsync(request));
     }
 
-    /// <summary>Removes unused objects of all engines.</summary>
-    public static async Task PruneAsync(EngineRequest request, string path)
-    {
-        StandaloneCluster cluster = request.Cluster();
-        var call = new EngineCall(HttpMethod.Post, path + request.Http.Request.QueryString);
-        IReadOnlyList<EngineResult> results = await StandaloneCluster.SendAllAsync(request, cluster.GetReady(), call, Timeout.InfiniteTimeSpan);
-        await request.WriteJsonAsync(ClusterUsage.Merge(results.Select(static r => (r.Engine, r.Json))));
-    }
+    private Task CreateAsync(EngineRequest request) => ContainerCreation.CreateAsync(cluster, request);
 
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
-        StandaloneCluster cluster = request.Cluster();
         IReadOnlyList<EngineResult> results = await cluster.GetAllAsync(request, Start + "json");
         _ = int.TryParse(request.Query("limit"), NumberStyles.None, CultureInfo.InvariantCulture, out int limit);
         Filters filters = Filters.Parse(request.Query("filters"));
@@ -52,26 +42,25 @@ internal static class StandaloneContainerRoutes
         await request.WriteJsonAsync(ContainerList.Merge(results.Select(static r => (r.Engine, r.Json)), gone, limit, client));
     }
 
-    private static Task ForwardOrChangeAsync(EngineRequest request) => request.SplitPath().Action switch
+    private Task ForwardOrChangeAsync(EngineRequest request) => request.SplitPath().Action switch
     {
         "json" => InspectAsync(request),
         "rename" => RenameAsync(request),
         _ => ForwardAsync(request),
     };
 
-    private static async Task ForwardAsync(EngineRequest request)
+    private async Task ForwardAsync(EngineRequest request)
     {
         (string reference, string action) = request.SplitPath();
-        (FoundContainer found, EngineMember member) = await request.FindContainerAsync(reference);
+        (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, reference);
         await member.ForwardAsync(request, $"{Start}{found.Container.Id}/{action}");
     }
 
     // The description also contains the engine.
-    private static async Task InspectAsync(EngineRequest request)
+    private async Task InspectAsync(EngineRequest request)
     {
-        (FoundContainer found, EngineMember member) = await request.FindContainerAsync(request.SplitPath().Reference);
-        EngineReply reply = await SendAsync(
-            request, member, HttpMethod.Get, $"{found.Container.Id}/json{request.Http.Request.QueryString}");
+        (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.SplitPath().Reference);
+        EngineReply reply = await member.SendAsync(request, HttpMethod.Get, $"{Start}{found.Container.Id}/json{request.Http.Request.QueryString}");
         JsonNode container = reply.GetResult();
         PublishedPorts.Change(container, found.Engine.IpAddress);
         container["Node"] = new JsonObject
@@ -87,13 +76,12 @@ internal static class StandaloneContainerRoutes
         await request.WriteJsonAsync(container);
     }
 
-    private static async Task RenameAsync(EngineRequest request)
+    private async Task RenameAsync(EngineRequest request)
     {
-        (FoundContainer found, EngineMember member) = await request.FindContainerAsync(request.SplitPath().Reference);
+        (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.SplitPath().Reference);
         string name = request.Query("name").TrimStart('/');
-        using NameReservation reservation = await request.ReserveNameAsync(name);
-        EngineReply reply = await SendAsync(
-            request, member, HttpMethod.Post, $"{found.Container.Id}/rename?name={Uri.EscapeDataString(name)}");
+        using NameReservation reservation = await cluster.ReserveNameAsync(name, request.Aborted);
+        EngineReply reply = await member.SendAsync(request, HttpMethod.Post, $"{Start}{found.Container.Id}/rename?name={Uri.EscapeDataString(name)}");
         if (reply.IsSuccess)
         {
             await member.TryRefreshAsync(found.Container.Id, request.Aborted);
@@ -103,37 +91,32 @@ internal static class StandaloneContainerRoutes
     }
 
     // The name is free before the client gets the response.
-    private static async Task RemoveAsync(EngineRequest request)
+    private async Task RemoveAsync(EngineRequest request)
     {
-        (FoundContainer found, EngineMember member) = await request.FindContainerAsync(request.GetReference());
-        EngineReply reply = await SendAsync(
-            request, member, HttpMethod.Delete, $"{found.Container.Id}{request.Http.Request.QueryString}");
+        (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.GetReference());
+        EngineReply reply = await member.SendAsync(request, HttpMethod.Delete, $"{Start}{found.Container.Id}{request.Http.Request.QueryString}");
         if (reply.IsSuccess || reply.IsNotFound)
         {
-            request.Cluster().Change(state => state.RemoveContainer(found.Engine.Id, found.Container.Id));
+            cluster.Change(state => state.RemoveContainer(found.Engine.Id, found.Container.Id));
         }
 
         await reply.SendToAsync(request);
     }
 
-    private static async Task CommitAsync(EngineRequest request)
+    private async Task CommitAsync(EngineRequest request)
     {
-        (FoundContainer found, EngineMember member) = await request.FindContainerAsync(request.Query("container"));
+        (FoundContainer found, EngineMember member) = await cluster.FindContainerAsync(request, request.Query("container"));
         request.Http.Request.QueryString = QueryString.Create(request.Http.Request.Query
             .SelectMany(static item => item.Value.Select(value => KeyValuePair.Create(item.Key, value)))
             .Select(item => item.Key == "container" ? KeyValuePair.Create(item.Key, (string?)found.Container.Id) : item));
         await member.ForwardAsync(request, "/commit");
     }
 
-    private static async Task ForwardExecAsync(EngineRequest request)
+    private async Task ForwardExecAsync(EngineRequest request)
     {
         string path = $"/exec/{EngineCall.Escape(request.Path("id"))}";
-        EngineMember member = await request.Cluster().FindFirstAsync(request, path + "/json")
+        EngineMember member = await cluster.FindFirstAsync(request, path + "/json")
             ?? throw EngineApiException.NotFound($"No such exec instance: {request.Path("id")}");
         await member.ForwardAsync(request, $"{path}/{request.Path("action")}");
     }
-
-    private static Task<EngineReply> SendAsync(EngineRequest request, EngineMember member, HttpMethod method, string path) =>
-        member.Client.SendAsync(
-            new EngineCall(method, Start + path) { Version = request.Version }, Timeout.InfiniteTimeSpan, request.Aborted);
 }

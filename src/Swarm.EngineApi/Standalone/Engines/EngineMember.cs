@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.Logging;
 using Swarm.EngineApi.Forwarding;
@@ -114,6 +115,13 @@ internal sealed class EngineMember : IAsyncDisposable
             throw;
         }
     }
+
+    /// <summary>Sends a request for a client, with its version and without a time limit.</summary>
+    /// <exception cref="EngineApiException">The engine does not respond.</exception>
+    public Task<EngineReply> SendAsync(EngineRequest request, HttpMethod method, string path, JsonNode? body = null) => Client.SendAsync(
+        new EngineCall(method, path) { Content = body is null ? null : EngineCall.CreateJson(body), Version = request.Version },
+        Timeout.InfiniteTimeSpan,
+        request.Aborted);
 
     /// <summary>Reads the current state of a container.</summary>
     /// <param name="reference">The id, or the name of a container that the cluster does not know yet.</param>

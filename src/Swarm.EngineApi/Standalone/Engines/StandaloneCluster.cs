@@ -24,11 +24,14 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         IOptions<StandaloneSwarmOptions> options, IHttpForwarder forwarder, TimeProvider time, ILoggerFactory loggers)
     {
         _options = options.Value;
-        ILogger logger = loggers.CreateLogger("Swarm.EngineApi");
+        Logger = loggers.CreateLogger("Swarm.EngineApi");
         Time = time;
         _state = new EngineTable(new ContainerPlacer(_options.Placement, _options.Strategy, (ulong)time.GetUtcNow().Ticks));
-        Members = [.. _options.Engines.Select(engine => new EngineMember(engine, _options, this, forwarder, time, logger))];
+        Members = [.. _options.Engines.Select(engine => new EngineMember(engine, _options, this, forwarder, time, Logger))];
     }
+
+    /// <summary>Gets the logger of this package.</summary>
+    public ILogger Logger { get; }
 
     /// <summary>Gets the clock.</summary>
     public TimeProvider Time { get; }

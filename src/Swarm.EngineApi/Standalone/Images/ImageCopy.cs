@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net.Http.Headers;
-using Microsoft.Extensions.Logging;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;
 
@@ -13,11 +12,12 @@ namespace Swarm.EngineApi.Standalone.Images;
 internal static class ImageCopy
 {
     /// <summary>Copies an image to an engine, if another engine with the same platform has it.</summary>
+    /// <param name="cluster">The engines.</param>
     /// <param name="request">The request that needs the image.</param>
     /// <param name="image">The name or id of the image.</param>
     /// <param name="target">The engine that does not have the image.</param>
     /// <returns>False if the engine still does not have it.</returns>
-    public static async Task<bool> TryCopyAsync(EngineRequest request, string image, EngineMember target)
+    public static async Task<bool> TryCopyAsync(StandaloneCluster cluster, EngineRequest request, string image, EngineMember target)
     {
         if (image.Length == 0)
         {
@@ -25,15 +25,14 @@ internal static class ImageCopy
         }
 
         string path = $"/images/{EngineCall.Escape(image)}";
-        IReadOnlyList<EngineResult> owners = await request.Cluster().FindAllAsync(request, path + "/json");
+        IReadOnlyList<EngineResult> owners = await cluster.FindAllAsync(request, path + "/json");
         if (owners.Any(o => o.Member == target)
             || owners.FirstOrDefault(o => o.Engine.Description.Platform.Equals(target.Details!.Description.Platform)) is not { } source)
         {
             return false;
         }
 
-        ILogger logger = request.Get<ILoggerFactory>().CreateLogger("Swarm.EngineApi");
-        EngineApiLog.CopyImage(logger, image, source.Engine.Name, target.Details!.Name);
+        EngineApiLog.CopyImage(cluster.Logger, image, source.Engine.Name, target.Details!.Name);
         using HttpResponseMessage file = await source.Member.Client.OpenAsync(
             EngineCall.Get(path + "/get"), Timeout.InfiniteTimeSpan, request.Aborted);
         if (!file.IsSuccessStatusCode)

@@ -15,7 +15,7 @@ namespace Swarm.EngineApi.Standalone.Images;
 internal static class ImagePull
 {
     /// <summary>Handles <c>POST /images/create</c> with the name of an image.</summary>
-    public static async Task PullAsync(EngineRequest request)
+    public static async Task PullAsync(StandaloneCluster cluster, EngineRequest request)
     {
         LongRequest.RemoveLimits(request.Http);
         using var output = new Output(request);
@@ -25,7 +25,7 @@ internal static class ImagePull
             RegistryCredentials = request.Http.Request.Headers["X-Registry-Auth"].ToString(),
         };
         (PullProgress Progress, EngineApiException? Error)[] pulls = await Task.WhenAll(
-            request.Cluster().GetReady().Select(member => PullAsync(member, call, output, request.Aborted)));
+            cluster.GetReady().Select(member => PullAsync(member, call, output, request.Aborted)));
         if (!request.Http.Response.HasStarted && Array.Find(pulls, static p => p.Error is not null).Error is { } first)
         {
             // No engine has started to pull, so the client can get an ordinary error response.

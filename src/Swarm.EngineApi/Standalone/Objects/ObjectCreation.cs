@@ -13,7 +13,7 @@ namespace Swarm.EngineApi.Standalone.Objects;
 /// Creates networks and volumes. Each of them exists on one engine, and its containers run there. All networks and volumes of a Compose
 /// project get the same engine, because one container can use several of them. So do those without a project.
 /// </summary>
-internal sealed class ObjectCreation : IDisposable
+internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
 {
     private const string ProjectLabel = "com.docker.compose.project";
 
@@ -41,15 +41,10 @@ internal sealed class ObjectCreation : IDisposable
         await _one.WaitAsync(request.Aborted);
         try
         {
-            List<EngineCondition> conditions = await request.FindConditionsAsync(body, engine);
+            List<EngineCondition> conditions = await cluster.FindConditionsAsync(request, body, engine);
             conditions.Add(await FindProjectAsync(request, body.Json["Labels"].GetText(ProjectLabel)));
-            EngineMember member = Select(request.Cluster(), json, driverType, conditions);
-            var call = new EngineCall(HttpMethod.Post, path + "create")
-            {
-                Content = EngineCall.CreateJson(json),
-                Version = request.Version,
-            };
-            EngineReply reply = await member.Client.SendAsync(call, Timeout.InfiniteTimeSpan, request.Aborted);
+            EngineMember member = Select(json, driverType, conditions);
+            EngineReply reply = await member.SendAsync(request, HttpMethod.Post, path + "create", json);
             await reply.SendToAsync(request);
         }
         finally
@@ -62,7 +57,7 @@ internal sealed class ObjectCreation : IDisposable
     public void Dispose() => _one.Dispose();
 
     // Uses the same rules as for a container. Networks and volumes need no resources.
-    private static EngineMember Select(StandaloneCluster cluster, JsonObject json, string driverType, List<EngineCondition> conditions)
+    private EngineMember Select(JsonObject json, string driverType, List<EngineCondition> conditions)
     {
         JsonObject host = driverType == "Volume" ? new JsonObject { ["VolumeDriver"] = json.GetText("Driver") } : new JsonObject();
         ApiTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), json, host);
@@ -74,10 +69,10 @@ internal sealed class ObjectCreation : IDisposable
         }));
     }
 
-    private static async Task<EngineCondition> FindProjectAsync(EngineRequest request, string project)
+    private async Task<EngineCondition> FindProjectAsync(EngineRequest request, string project)
     {
-        IReadOnlyList<EngineResult> networks = await request.Cluster().FindAllAsync(request, "/networks");
-        IReadOnlyList<EngineResult> volumes = await request.Cluster().FindAllAsync(request, "/volumes");
+        IReadOnlyList<EngineResult> networks = await cluster.FindAllAsync(request, "/networks");
+        IReadOnlyList<EngineResult> volumes = await cluster.FindAllAsync(request, "/volumes");
         IEnumerable<EngineResult> used = networks.Where(n => n.Json.AsItems().Any(item => BelongsTo(item, project)))
             .Concat(volumes.Where(v => v.Json.GetItems("Volumes").Any(item => BelongsTo(item, project))));
         return new EngineCondition("other networks and volumes", IsPreference: true, used.Select(static r => r.Engine.Id).ToHashSet());

@@ -3,30 +3,28 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
 /// <summary>The routes of volumes. A volume contains files on one engine, and its containers run there.</summary>
-internal static class StandaloneVolumeRoutes
+internal sealed class StandaloneVolumeRoutes(StandaloneCluster cluster, ObjectCreation creation)
 {
     /// <summary>The start of the path of a volume.</summary>
     public const string Start = "/volumes/";
 
-    public static void Map(RouteGroup routes)
+    public static void Map(RouteGroup<StandaloneVolumeRoutes> routes)
     {
-        routes.Get("/volumes", ListAsync);
-        routes.Post(Start + "create", CreateAsync);
-        routes.Post(Start + "prune", static request => StandaloneContainerRoutes.PruneAsync(request, Start + "prune"));
-        routes.Get(Start + StandaloneRequests.AnyPath, ForwardAsync);
-        routes.Put(Start + StandaloneRequests.AnyPath, ForwardAsync);
-        routes.Delete(Start + StandaloneRequests.AnyPath, ForwardAsync);
+        routes.Get("/volumes", static (r, request) => r.ListAsync(request));
+        routes.Post(Start + "create", static (r, request) => r.CreateAsync(request));
+        routes.Get(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardAsync(request));
+        routes.Put(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardAsync(request));
+        routes.Delete(Start + StandaloneRequests.AnyPath, static (r, request) => r.ForwardAsync(request));
     }
 
-    private static async Task ListAsync(EngineRequest request)
+    private async Task ListAsync(EngineRequest request)
     {
-        IReadOnlyList<EngineResult> lists = await request.Cluster().GetAllAsync(request, "/volumes");
+        IReadOnlyList<EngineResult> lists = await cluster.GetAllAsync(request, "/volumes");
         await request.WriteJsonAsync(new JsonObject
         {
             ["Volumes"] = ObjectList.Merge(lists.Select(static l => (l.Engine, l.Json.GetItems("Volumes")))),
@@ -35,23 +33,23 @@ internal static class StandaloneVolumeRoutes
     }
 
     // As on one engine, a second request for the same name returns the existing volume.
-    private static async Task CreateAsync(EngineRequest request)
+    private async Task CreateAsync(EngineRequest request)
     {
         JsonObject body = await request.ReadObjectAsync();
-        if (await request.FindObjectsAsync(Start, body.GetText("Name")) is [var existing, ..])
+        if (await cluster.FindObjectsAsync(request, Start, body.GetText("Name")) is [var existing, ..])
         {
             await request.WriteAsync(JsonFields.Write(existing.Json), EngineJson.ContentType, StatusCodes.Status201Created);
             return;
         }
 
-        await request.Get<ObjectCreation>().CreateAsync(request, Start, body, driverType: "Volume");
+        await creation.CreateAsync(request, Start, body, driverType: "Volume");
     }
 
-    private static async Task ForwardAsync(EngineRequest request)
+    private async Task ForwardAsync(EngineRequest request)
     {
         string reference = request.GetReference();
-        EngineResult volume = await request.FindObjectAsync(
-            Start, reference, EngineApiException.NotFound($"get {reference}: no such volume"));
+        EngineResult volume = await cluster.FindObjectAsync(
+            request, Start, reference, EngineApiException.NotFound($"get {reference}: no such volume"));
         await volume.Member.ForwardAsync(request, Start + volume.Json.GetText("Name"));
     }
 }

@@ -15,12 +15,11 @@ internal static class EventMerger
     private const int MaxPendingEvents = 256;
 
     /// <summary>Handles <c>GET /events</c>.</summary>
-    public static async Task SendAsync(EngineRequest request)
+    public static async Task SendAsync(StandaloneCluster cluster, EngineRequest request)
     {
         (IReadOnlyList<string> names, _, string filters) = NodeFilter.Split(request.Http.Request.Query);
         long? since = UnixTime.Parse(request.Query("since"));
         long? until = UnixTime.Parse(request.Query("until"));
-        StandaloneCluster cluster = request.Cluster();
         using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
 
         // The streams are open before the response starts, so the client misses no later event.

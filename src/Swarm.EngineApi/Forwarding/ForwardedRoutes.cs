@@ -2,29 +2,39 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Systems;
 
 namespace Swarm.EngineApi.Forwarding;
 
-/// <summary>
-/// The route of containers that the engine cannot handle alone. It does not know which containers are tasks of the cluster.
-/// </summary>
-internal static class ClusterContainers
+/// <summary>The routes that the Docker Engine of the node handles: all requests that do not belong to the cluster.</summary>
+internal sealed class ForwardedRoutes(INodeEngine engine)
 {
     private const string TaskFilter = "is-task";
     private const string TaskLabel = "com.docker.swarm.task.id";
 
-    public static void Map(RouteGroup routes) => routes.Get("/containers/json", ListAsync);
+    // The engine also has these paths, but for a cluster of its own.
+    private static readonly PathString[] ClusterPaths = ["/swarm", "/nodes", "/services", "/tasks", "/secrets", "/configs"];
 
-    private static async Task ListAsync(EngineRequest request)
+    public static void Map(RouteGroup<ForwardedRoutes> routes)
+    {
+        routes.Get("/containers/json", static (r, request) => r.ListAsync(request));
+        routes.Other(static (r, request) => r.ForwardAsync(request));
+    }
+
+    private Task ForwardAsync(EngineRequest request) => Array.Exists(ClusterPaths, EngineTransformer.GetPath(request.Http).StartsWithSegments)
+        ? throw EngineApiException.NoRoute()
+        : engine.ForwardAsync(request);
+
+    // The engine does not know which containers are tasks of the cluster.
+    private async Task ListAsync(EngineRequest request)
     {
         string text = request.Query("filters");
         if (!text.Contains(TaskFilter, StringComparison.Ordinal)
             || Filters.Parse(text).GetFlag(TaskFilter) is not { } isTask
             || JsonNode.Parse(text) is not JsonObject filters)
         {
-            await request.Engine.ForwardAsync(request);
+            await engine.ForwardAsync(request);
             return;
         }
 
@@ -33,12 +43,12 @@ internal static class ClusterContainers
         filters.Remove(TaskFilter);
         string all = limit > 0 || request.Flag("all") ? "1" : "0";
         string size = request.Flag("size") ? "1" : "0";
-        using JsonDocument? found = await DiskUsage.ReadEngineAsync(
-            request, $"/containers/json?all={all}&size={size}&filters={Uri.EscapeDataString(filters.ToJsonString())}");
+        using JsonDocument? found = await engine.ReadAsync(
+            $"/containers/json?all={all}&size={size}&filters={Uri.EscapeDataString(filters.ToJsonString())}", request.Version, request.Aborted);
         if (found is not { RootElement.ValueKind: JsonValueKind.Array })
         {
             // The engine responds with the reason.
-            await request.Engine.ForwardAsync(request);
+            await engine.ForwardAsync(request);
             return;
         }
 
