@@ -16,6 +16,7 @@ namespace Swarm.EngineApi.Standalone.Containers;
 /// </summary>
 internal sealed class ContainerPlacer
 {
+    private readonly ConditionFilter _conditions = new();
     private readonly TaskPlacer _placer;
     private readonly PlacementStrategy _strategy;
     private readonly SeededRandom _random;
@@ -24,8 +25,12 @@ internal sealed class ContainerPlacer
     /// <param name="options">The placement plugins.</param>
     /// <param name="strategy">The strategy.</param>
     /// <param name="seed">The seed for the strategy <see cref="PlacementStrategy.Random"/>.</param>
-    public ContainerPlacer(PlacementOptions options, PlacementStrategy strategy, ulong seed) =>
-        (_placer, _strategy, _random) = (new TaskPlacer(new NodeSet(options)), strategy, new SeededRandom(seed));
+    public ContainerPlacer(PlacementOptions options, PlacementStrategy strategy, ulong seed)
+    {
+        PlacementOptions own = options.WithPlugins([]);
+        own.Plugins = [.. options.Plugins.Select(plugin => plugin is ConstraintFilter ? _conditions : plugin)];
+        (_placer, _strategy, _random) = (new TaskPlacer(new NodeSet(own)), strategy, new SeededRandom(seed));
+    }
 
     private NodeSet Nodes => _placer.Nodes;
 
@@ -134,10 +139,7 @@ internal sealed class ContainerPlacer
     {
         ApiTask task = container.Clone();
         task.Status.State = TaskState.Pending;
-        task.Spec.Placement ??= new Placement();
-        task.Spec.Placement.Constraints.AddRange(engines.Count == 1
-            ? engines.Select(static id => $"node.id=={id}")
-            : Nodes.Nodes.Where(n => !engines.Contains(n.Id)).Select(static n => $"node.id!={n.Id}").Order(StringComparer.Ordinal));
+        _conditions.Engines = engines;
         if (_strategy == PlacementStrategy.BinPack)
         {
             task.ServiceAnnotations.Labels.TryAdd(PlacementLabels.Strategy, PlacementLabels.BinPack);
@@ -160,5 +162,15 @@ internal sealed class ContainerPlacer
         PlacementDecision decision = suitable[_random.Next(suitable.Length)];
         Nodes.AddOrUpdateTask(decision.Apply(Timestamp.FromDateTimeOffset(now)), now);
         return decision;
+    }
+
+    /// <summary>Accepts the engines that meet the conditions of the current container. It replaces the filter for constraints of services.</summary>
+    private sealed class ConditionFilter : IFilterPlugin
+    {
+        public string Name => "constraints";
+
+        public HashSet<string> Engines { get; set; } = [];
+
+        public string? Filter(PlacementContext context, NodeInfo node) => Engines.Contains(node.Id) ? null : "scheduling constraints not satisfied";
     }
 }
