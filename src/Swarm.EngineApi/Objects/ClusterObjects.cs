@@ -47,7 +47,8 @@ internal static class ClusterObjects
     /// <summary>Gets whether an object matches the filters for ids, names and labels.</summary>
     /// <param name="filters">The filters.</param>
     /// <param name="id">The id of the object.</param>
-    /// <param name="annotations">The name and the labels of the object.</param>
+    /// <param name="name">The name of the object for clients.</param>
+    /// <param name="annotations">The labels of the object.</param>
     public static bool Matches(Filters filters, string id, string name, Annotations? annotations) =>
         filters.MatchesPrefix("id", id)
         && filters.MatchesPrefix("name", name)
