@@ -15,7 +15,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly ClusterTables _tables;
     private readonly ChangeTokens _tokens = new();
-    private readonly ClusterFollower _follower;
+    private readonly EndpointFollower _follower;
     private readonly CancellationTokenSource _stop = new();
     private readonly TimeSpan _startTimeout;
     private readonly TimeProvider _time;
@@ -37,7 +37,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         _startTimeout = options.StartTimeout;
         _time = time ?? TimeProvider.System;
         _tables = new ClusterTables(OwnAddresses.Read(), [.. options.Networks]);
-        _follower = new ClusterFollower(client, Apply, _time, logger ?? NullLogger<SwarmEndpoints>.Instance);
+        _follower = new EndpointFollower(client, Apply, _time, logger ?? NullLogger<SwarmEndpoints>.Instance);
     }
 
     /// <summary>Gets a client that this object disposes.</summary>

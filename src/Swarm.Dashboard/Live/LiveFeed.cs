@@ -65,7 +65,7 @@ internal sealed class LiveFeed(SwarmClient client, TimeProvider time, ILogger lo
             if (_state is null)
             {
                 _state = new LiveState();
-                var follower = new ClusterFollower(client, _state, time, logger);
+                var follower = new LiveFollower(client, _state, time, logger);
                 var source = new CancellationTokenSource();
                 CancellationToken stop = source.Token;
                 _stopFollowing = () =>

@@ -3,6 +3,7 @@ using System.Net.ServerSentEvents;
 using System.Text.Json;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 
@@ -11,9 +12,6 @@ namespace Swarm.Dashboard.Live;
 /// <summary>The state of the cluster while at least one page is connected. Thread-safe.</summary>
 internal sealed class LiveState
 {
-    /// <summary>The number of kinds of objects: nodes, services and tasks.</summary>
-    public const int Kinds = 3;
-
     private readonly Lock _lock = new();
     private readonly ClusterRows _rows = new();
     private readonly HashSet<LiveViewer> _viewers = [];
@@ -27,7 +25,7 @@ internal sealed class LiveState
     private string? Problem => _managerProblem ?? _watches.Values.FirstOrDefault(static p => p is not null);
 
     // Until all kinds are listed, a page would show a part of the cluster.
-    private bool IsReady => _watches.Count == Kinds || Problem is not null;
+    private bool IsReady => _watches.Count == ClusterFollower.Kinds || Problem is not null;
 
     /// <summary>Adds a page. Its first message contains the complete state.</summary>
     public LiveViewer Add()

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -12,7 +13,7 @@ namespace Swarm.Dashboard.Rows;
 /// objects in the cluster.
 /// </summary>
 /// <remarks>Rows of services and tasks are computed in <see cref="TakeChanges"/>. So many changes of one service cost little.</remarks>
-internal sealed class ClusterRows
+internal sealed class ClusterRows : IClusterCopy
 {
     private readonly Dictionary<string, ServiceGroup> _groups = new(StringComparer.Ordinal);
     private readonly Dictionary<string, object> _rows = new(StringComparer.Ordinal);
@@ -68,7 +69,7 @@ internal sealed class ClusterRows
     /// <typeparam name="T">The kind of the objects.</typeparam>
     /// <param name="ids">The ids of the objects that exist.</param>
     public void Retain<T>(IReadOnlySet<string> ids)
-        where T : IStoreObject
+        where T : class, IStoreObject
     {
         IStoreObject[] missing = typeof(T) == typeof(Node) ? [.. _nodes.Values.Where(n => !ids.Contains(n.Id))]
             : typeof(T) == typeof(Service)

@@ -2,6 +2,7 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
@@ -13,7 +14,7 @@ namespace Swarm.ServiceDiscovery.Selection;
 /// </summary>
 /// <param name="ownAddresses">The addresses of this machine or container.</param>
 /// <param name="networks">The names or ids of networks that the caller can reach in addition.</param>
-internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadOnlyCollection<string> networks)
+internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadOnlyCollection<string> networks) : IClusterCopy
 {
     private readonly SortedDictionary<string, Node> _nodes = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, Service> _services = new(StringComparer.Ordinal);
@@ -182,3 +183,9 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         || networks.Contains(ObjectNaming.GetName(network))
         || _ownNetworks.Values.Any(ids => ids.Contains(network.Id));
 }
+
+/// <summary>The changes of <see cref="ClusterTables"/>.</summary>
+/// <param name="IsList">Whether a service was created or removed, or has other labels.</param>
+/// <param name="IsAll">Whether the endpoints of all services can have changed.</param>
+/// <param name="Services">The ids of the services whose endpoints can have changed.</param>
+internal readonly record struct TableChanges(bool IsList, bool IsAll, IReadOnlyCollection<string> Services);

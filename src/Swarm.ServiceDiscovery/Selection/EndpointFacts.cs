@@ -52,3 +52,16 @@ internal static class EndpointFacts
     /// <returns>True if the node reports the driver for networks of the cluster.</returns>
     public static bool HasOverlays(Node node) => node.HasNetworkDriver(NetworkObjects.Overlay);
 }
+
+/// <summary>Whether a task can get requests.</summary>
+internal enum TaskStanding
+{
+    /// <summary>The task does not run.</summary>
+    None,
+
+    /// <summary>The task still runs, but will stop. It gets requests only if no other task can.</summary>
+    Draining,
+
+    /// <summary>The task is running and healthy.</summary>
+    Ready,
+}

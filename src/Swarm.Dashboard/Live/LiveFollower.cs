@@ -15,7 +15,8 @@ namespace Swarm.Dashboard.Live;
 /// <param name="state">Receives the changes.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives errors.</param>
-internal sealed class ClusterFollower(SwarmClient client, LiveState state, TimeProvider time, ILogger logger)
+internal sealed class LiveFollower(SwarmClient client, LiveState state, TimeProvider time, ILogger logger)
+    : ClusterFollower(client.AcceptEarlierState(), time, RetryDelay, RetryDelay)
 {
     // A page must not show an old state for long without a notice.
     private static readonly TimeSpan ReconnectTimeout = TimeSpan.FromSeconds(3);
@@ -29,27 +30,29 @@ internal sealed class ClusterFollower(SwarmClient client, LiveState state, TimeP
     // SwarmKit's managers never support this.
     private static readonly TimeSpan UsageRetryDelay = TimeSpan.FromSeconds(15);
 
-    private readonly SwarmClient _client = client.AcceptEarlierState();
+    public override Task RunAsync(CancellationToken stop) => Task.WhenAll(base.RunAsync(stop), FollowManagersAsync(stop), MeasureAsync(stop));
 
-    /// <summary>Follows the cluster.</summary>
-    /// <param name="stop">Ends the work.</param>
-    /// <returns>Completes after <paramref name="stop"/>.</returns>
-    public Task RunAsync(CancellationToken stop) => Task.WhenAll(
-        FollowAsync(options => _client.Nodes.WatchAsync(options: options, cancellationToken: stop), stop),
-        FollowAsync(options => _client.Services.WatchAsync(options: options, cancellationToken: stop), stop),
-        FollowAsync(options => _client.Tasks.WatchAsync(options: options, cancellationToken: stop), stop),
-        FollowManagersAsync(stop),
-        MeasureAsync(stop));
+    protected override ObjectWatchOptions CreateOptions() => new() { ReconnectTimeout = ReconnectTimeout };
+
+    protected override void Apply(Action<IClusterCopy> change) => state.Apply(change);
+
+    protected override void OnListed(string kind) => state.SetWatch(kind, null);
+
+    protected override void OnEnded(string kind, string? error)
+    {
+        string problem = error ?? "the manager ended the connection";
+        Report(state.SetWatch(kind, problem), problem);
+    }
 
     // Changes of nodes do not contain the state of the managers. This call also finds out whether there is a leader. Without a leader, the
     // watches stay open, but nothing changes.
     private async Task FollowManagersAsync(CancellationToken stop)
     {
         DateTimeOffset? noLeaderSince = null;
-        SwarmClient reader = _client.AcceptEarlierState(since => noLeaderSince = since);
+        SwarmClient reader = Client.AcceptEarlierState(since => noLeaderSince = since);
         while (!stop.IsCancellationRequested)
         {
-            using var limit = new CancellationTokenSource(ManagerTimeout, time);
+            using var limit = new CancellationTokenSource(ManagerTimeout, Time);
             using var end = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, stop);
             try
             {
@@ -67,32 +70,7 @@ internal sealed class ClusterFollower(SwarmClient client, LiveState state, TimeP
                 Report(state.SetManagers(null, problem), problem);
             }
 
-            await Task.Delay(ManagerInterval, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
-
-    private async Task FollowAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch, CancellationToken stop)
-        where T : class, IStoreObject
-    {
-        while (!stop.IsCancellationRequested)
-        {
-            string problem = "the manager ended the connection";
-            try
-            {
-                await ReadAsync(watch);
-            }
-            catch (Exception) when (stop.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception e)
-            {
-                problem = e.Message;
-            }
-
-            Report(state.SetWatch(typeof(T).Name, problem), problem);
-
-            await Task.Delay(RetryDelay, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(ManagerInterval, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -111,46 +89,13 @@ internal sealed class ClusterFollower(SwarmClient client, LiveState state, TimeP
         }
     }
 
-    private async Task ReadAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch)
-        where T : class, IStoreObject
-    {
-        // A new watch does not report objects that were removed since the last one.
-        HashSet<string>? existing = new(StringComparer.Ordinal);
-        var options = new ObjectWatchOptions
-        {
-            ReconnectTimeout = ReconnectTimeout,
-            ExistingReported = () =>
-            {
-                HashSet<string> ids = existing!;
-                existing = null;
-                state.Apply(rows => rows.Retain<T>(ids));
-                state.SetWatch(typeof(T).Name, null);
-            },
-        };
-        await foreach (ObjectChange<T> change in watch(options))
-        {
-            existing?.Add(change.Value.Id);
-            state.Apply(rows =>
-            {
-                if (change.Kind == ObjectChangeKind.Removed)
-                {
-                    rows.Remove(change.Value);
-                }
-                else
-                {
-                    rows.Put(change.Value);
-                }
-            });
-        }
-    }
-
     private async Task MeasureAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested)
         {
             try
             {
-                await foreach (UsageReport report in _client.Tasks.ReadUsageAsync(cancellationToken: stop))
+                await foreach (UsageReport report in Client.Tasks.ReadUsageAsync(cancellationToken: stop))
                 {
                     state.SetUsage(report.Tasks);
                 }
@@ -161,7 +106,7 @@ internal sealed class ClusterFollower(SwarmClient client, LiveState state, TimeP
                 state.SetUsage([]);
             }
 
-            await Task.Delay(UsageRetryDelay, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(UsageRetryDelay, Time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 }

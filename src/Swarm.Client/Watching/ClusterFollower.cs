@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Client;
+
+/// <summary>A copy of the nodes, services and tasks of a cluster.</summary>
+internal interface IClusterCopy
+{
+    /// <summary>Adds or replaces an object.</summary>
+    void Put(IStoreObject o);
+
+    /// <summary>Removes an object.</summary>
+    void Remove(IStoreObject o);
+
+    /// <summary>Removes all objects of one kind that are not in a complete list.</summary>
+    void Retain<T>(IReadOnlySet<string> ids)
+        where T : class, IStoreObject;
+}
+
+/// <summary>
+/// Copies nodes, services and tasks from the managers to an <see cref="IClusterCopy"/>. If a watch ends, the copy keeps its state, and the
+/// follower tries again after a delay that doubles.
+/// </summary>
+internal abstract class ClusterFollower(SwarmClient client, TimeProvider time, TimeSpan minDelay, TimeSpan maxDelay)
+{
+    /// <summary>The number of kinds of objects: nodes, services and tasks.</summary>
+    public const int Kinds = 3;
+
+    protected SwarmClient Client => client;
+
+    protected TimeProvider Time => time;
+
+    /// <summary>Follows the cluster. Completes after <paramref name="stop"/>.</summary>
+    public virtual Task RunAsync(CancellationToken stop) => Task.WhenAll(
+        FollowAsync(options => client.Nodes.WatchAsync(options: options, cancellationToken: stop), stop),
+        FollowAsync(options => client.Services.WatchAsync(options: options, cancellationToken: stop), stop),
+        FollowAsync(options => client.Tasks.WatchAsync(options: options, cancellationToken: stop), stop));
+
+    /// <summary>Creates the options of a watch.</summary>
+    protected virtual ObjectWatchOptions CreateOptions() => new();
+
+    /// <summary>Changes the copy. The watches of the three kinds call the methods at the same time.</summary>
+    protected abstract void Apply(Action<IClusterCopy> change);
+
+    /// <summary>Reports that the copy contains all objects of a kind.</summary>
+    protected abstract void OnListed(string kind);
+
+    /// <summary>Reports the end of the watch of a kind. Without an error, the manager ended it.</summary>
+    protected abstract void OnEnded(string kind, string? error);
+
+    private async Task FollowAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch, CancellationToken stop)
+        where T : class, IStoreObject
+    {
+        var delay = new GrowingDelay(time, minDelay, maxDelay);
+        while (!stop.IsCancellationRequested)
+        {
+            string? error = null;
+            try
+            {
+                await ReadAsync(watch);
+            }
+            catch (Exception) when (stop.IsCancellationRequested)
+            {
+                return;
+            }
+            catch (Exception e)
+            {
+                error = e.Message;
+            }
+
+            OnEnded(typeof(T).Name, error);
+            await Task.Delay(delay.Next(), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task ReadAsync<T>(Func<ObjectWatchOptions, IAsyncEnumerable<ObjectChange<T>>> watch)
+        where T : class, IStoreObject
+    {
+        // A new watch does not report objects that were removed since the last one.
+        HashSet<string>? existing = new(StringComparer.Ordinal);
+        ObjectWatchOptions options = CreateOptions();
+        options.ExistingReported = () =>
+        {
+            HashSet<string> ids = existing!;
+            existing = null;
+            Apply(copy => copy.Retain<T>(ids));
+            OnListed(typeof(T).Name);
+        };
+        await foreach (ObjectChange<T> change in watch(options))
+        {
+            existing?.Add(change.Value.Id);
+            Apply(change.Kind == ObjectChangeKind.Removed ? copy => copy.Remove(change.Value) : copy => copy.Put(change.Value));
+        }
+    }
+}
