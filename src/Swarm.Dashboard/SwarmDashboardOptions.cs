@@ -33,7 +33,7 @@ public sealed class SwarmDashboardOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Require(MaxStreams >= 1, $"{nameof(MaxStreams)} must be at least 1");
         RequireTime(MaxStreamTime, nameof(MaxStreamTime));

@@ -3,10 +3,12 @@ using Google.Protobuf;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Rpc;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Actions;
 
@@ -119,4 +121,30 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     private static SwarmException Gone(string kind) => new(SwarmErrorCode.NotFound, $"this {kind} does not exist any longer");
 
     private static SwarmException Missing(string field) => new(SwarmErrorCode.InvalidArgument, $"the value '{field}' is missing");
+}
+
+/// <summary>An action with its preview. Immutable.</summary>
+/// <param name="Preview">The preview.</param>
+/// <param name="Request">The request for the managers. It contains the version of the object in the preview.</param>
+/// <param name="Result">The text after the managers have accepted the request.</param>
+internal sealed record PlannedAction(ActionPreview Preview, IMessage Request, string Result);
+
+/// <summary>The state of the cluster from which a preview is created. Immutable.</summary>
+/// <param name="Nodes">All nodes.</param>
+/// <param name="Services">All services.</param>
+/// <param name="Tasks">All tasks.</param>
+/// <param name="Now">The current time.</param>
+internal sealed record ClusterSnapshot(
+    IReadOnlyList<Node> Nodes, IReadOnlyList<Service> Services, IReadOnlyList<ApiTask> Tasks, DateTimeOffset Now)
+{
+    /// <summary>Reads the state.</summary>
+    /// <param name="client">Calls the managers.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <exception cref="Swarm.Core.SwarmException">A call failed.</exception>
+    public static async Task<ClusterSnapshot> ReadAsync(SwarmClient client, DateTimeOffset now, CancellationToken cancellationToken) => new(
+        await client.Nodes.ListAsync(cancellationToken: cancellationToken),
+        await client.Services.ListAsync(cancellationToken: cancellationToken),
+        await client.Tasks.ListAsync(cancellationToken: cancellationToken),
+        now);
 }

@@ -25,7 +25,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         List<string> effects = [], warnings = [];
         new DrainEffects(node, state).Add(effects, warnings);
         effects.Add($"{_name} gets no new tasks until you activate it.");
-        return Plan($"Drain {_name}?", "Drain", effects, warnings, Availability.Drain, $"The tasks of {_name} stop.");
+        return Plan($"Drain {_name}?", "Drain", effects, warnings, _spec.WithAvailability(Availability.Drain), $"The tasks of {_name} stop.");
     }
 
     /// <summary>Prevents new tasks.</summary>
@@ -35,7 +35,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         Require(_spec.Availability != Availability.Pause, "is already paused");
         int tasks = state.Tasks.Count(t => t.NodeId == node.Id && t.IsActive());
         string kept = tasks > 0 ? $"{_name} keeps its {Words.Count(tasks, "task")}, and gets no new tasks." : $"{_name} gets no tasks.";
-        return Plan($"Pause {_name}?", "Pause", [kept], [], Availability.Pause, $"{_name} gets no new tasks.");
+        return Plan($"Pause {_name}?", "Pause", [kept], [], _spec.WithAvailability(Availability.Pause), $"{_name} gets no new tasks.");
     }
 
     /// <summary>Allows new tasks.</summary>
@@ -50,7 +50,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             warnings.Add($"{_name} is not ready, so it gets tasks only when it is back.");
         }
 
-        return Plan($"Activate {_name}?", "Activate", effects, warnings, Availability.Active, $"{_name} can get new tasks.");
+        return Plan($"Activate {_name}?", "Activate", effects, warnings, _spec.WithAvailability(Availability.Active), $"{_name} can get new tasks.");
     }
 
     /// <summary>Makes the node a manager.</summary>
@@ -75,7 +75,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             "Promote",
             [$"{_name} stores the state of the cluster, and can become the leader.", Survives(managers)],
             warnings,
-            NodeRole.Manager,
+            _spec.WithDesiredRole(NodeRole.Manager),
             $"{_name} becomes a manager.");
     }
 
@@ -102,7 +102,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
             "Demote",
             [$"{_name} no longer stores the state of the cluster. Its tasks continue.", Survives(managers)],
             warnings,
-            NodeRole.Worker,
+            _spec.WithDesiredRole(NodeRole.Worker),
             $"{_name} becomes a worker.");
     }
 
@@ -118,27 +118,6 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"{_name} {problem}");
         }
-    }
-
-    private PlannedAction Plan(
-        string title,
-        string button,
-        IReadOnlyList<string> effects,
-        IReadOnlyList<string> warnings,
-        Availability availability,
-        string result)
-    {
-        NodeSpec spec = _spec.Clone();
-        spec.Availability = availability;
-        return Plan(title, button, effects, warnings, spec, result);
-    }
-
-    private PlannedAction Plan(
-        string title, string button, IReadOnlyList<string> effects, IReadOnlyList<string> warnings, NodeRole role, string result)
-    {
-        NodeSpec spec = _spec.Clone();
-        spec.DesiredRole = role;
-        return Plan(title, button, effects, warnings, spec, result);
     }
 
     private PlannedAction Plan(

@@ -53,9 +53,7 @@ internal sealed class PlacementForecast
     /// <param name="tasks">Its tasks.</param>
     public void Drain(Node node, IEnumerable<ApiTask> tasks)
     {
-        NodeSpec spec = (node.Spec ?? new NodeSpec()).Clone();
-        spec.Availability = NodeSpec.Types.Availability.Drain;
-        _placer.Nodes.AddOrUpdateNode(node.WithSpec(spec));
+        _placer.Nodes.AddOrUpdateNode(node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Drain)));
         foreach (ApiTask task in tasks)
         {
             _placer.Nodes.RemoveTask(task.Id);

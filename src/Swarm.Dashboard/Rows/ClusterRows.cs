@@ -85,13 +85,7 @@ internal sealed class ClusterRows : IClusterCopy
         Dictionary<string, ManagerStatus> before = _managers ?? [];
         _managers = managers.Where(static n => n.ManagerStatus is not null)
             .ToDictionary(static n => n.Id, static n => n.ManagerStatus, StringComparer.Ordinal);
-        foreach (string id in before.Keys.Union(_managers.Keys, StringComparer.Ordinal))
-        {
-            if (_nodes.TryGetValue(id, out Node? node))
-            {
-                SetNodeRow(node);
-            }
-        }
+        SetNodeRows(before.Keys.Union(_managers.Keys, StringComparer.Ordinal));
     }
 
     /// <summary>Computes the rows of changed objects.</summary>
@@ -137,13 +131,7 @@ internal sealed class ClusterRows : IClusterCopy
         _haveNodesChanged = false;
         IReadOnlyDictionary<string, string> before = _replaced;
         _replaced = NodeHostnames.FindReplaced(_nodes.Values);
-        foreach (string id in before.Keys.Union(_replaced.Keys, StringComparer.Ordinal))
-        {
-            if (_nodes.TryGetValue(id, out Node? node))
-            {
-                SetNodeRow(node);
-            }
-        }
+        SetNodeRows(before.Keys.Union(_replaced.Keys, StringComparer.Ordinal));
     }
 
     private void Update(string id, ServiceGroup group)
@@ -185,6 +173,14 @@ internal sealed class ClusterRows : IClusterCopy
         return group;
     }
 
+    private void SetNodeRows(IEnumerable<string> ids)
+    {
+        foreach (string id in ids.Where(_nodes.ContainsKey))
+        {
+            SetNodeRow(_nodes[id]);
+        }
+    }
+
     private void SetNodeRow(Node node)
     {
         NodeRow row = NodeRows.Create(node, _managers is null ? node.ManagerStatus : _managers.GetValueOrDefault(node.Id));
@@ -207,4 +203,17 @@ internal sealed class ClusterRows : IClusterCopy
             _changedRows.Add(id);
         }
     }
+}
+
+/// <summary>A service with all its tasks, and the ids of their rows. Not thread-safe.</summary>
+internal sealed class ServiceGroup
+{
+    /// <summary>Gets or sets the service. Null if it was removed, or is not known yet.</summary>
+    public Service? Service { get; set; }
+
+    /// <summary>Gets the tasks by id, also those that have ended.</summary>
+    public Dictionary<string, ApiTask> Tasks { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets the ids of the rows that this group has now.</summary>
+    public HashSet<string> Rows { get; set; } = [];
 }

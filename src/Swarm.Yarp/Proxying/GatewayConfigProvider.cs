@@ -192,3 +192,20 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     private void Observe(IChangeToken token) =>
         token.RegisterChangeCallback(static changes => ((ChannelWriter<bool>)changes!).TryWrite(true), _changes.Writer);
 }
+
+/// <summary>The configuration of YARP at one time. Immutable.</summary>
+/// <param name="clusters">The published services with their addresses.</param>
+/// <param name="changed">Cancelled when there is a newer configuration.</param>
+internal sealed class GatewayConfig(IReadOnlyList<ClusterConfig> clusters, CancellationToken changed) : IProxyConfig
+{
+    private static readonly RouteConfig[] _routes = [GatewayRoute.CreateCatchAll()];
+
+    /// <inheritdoc/>
+    public IReadOnlyList<RouteConfig> Routes => _routes;
+
+    /// <inheritdoc/>
+    public IReadOnlyList<ClusterConfig> Clusters => clusters;
+
+    /// <inheritdoc/>
+    public IChangeToken ChangeToken { get; } = new CancellationChangeToken(changed);
+}

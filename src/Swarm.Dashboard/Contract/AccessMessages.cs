@@ -9,3 +9,7 @@ internal sealed record AccessInfo(string? User, bool CanChange)
     /// <summary>Gets whether the viewer signed in with a link. Then the page can delete the session.</summary>
     public bool CanSignOut { get; init; }
 }
+
+/// <summary>The request that uses a link to sign in.</summary>
+/// <param name="Code">The code in the link.</param>
+internal sealed record LoginRequest(string Code = "");
