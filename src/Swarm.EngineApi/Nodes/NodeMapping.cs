@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -10,7 +11,9 @@ using Swarm.EngineApi.Services.Specs;
 namespace Swarm.EngineApi.Nodes;
 
 /// <summary>Converts nodes.</summary>
-internal static class NodeMapping
+[Mapper]
+[UseStaticMapper(typeof(ValueMapping))]
+internal static partial class NodeMapping
 {
     /// <summary>Converts a node.</summary>
     public static DockerNode ToDocker(Node node) => new DockerNode
@@ -22,21 +25,9 @@ internal static class NodeMapping
             Role = EnumText.Write(node.Spec?.DesiredRole ?? NodeRole.Worker),
             Availability = EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active),
         },
-        Description = node.Description is { } description ? ToDocker(description) : new DockerNodeDescription(),
-        Status = new DockerNodeStatus
-        {
-            State = EnumText.Write(node.Status?.State ?? NodeStatus.Types.State.Unknown),
-            Message = node.Status?.Message ?? "",
-            Addr = node.Status?.Addr ?? "",
-        },
-        ManagerStatus = node.ManagerStatus is { } manager
-            ? new DockerManagerStatus
-            {
-                Leader = manager.Leader,
-                Reachability = EnumText.Write(manager.Reachability),
-                Addr = manager.Addr,
-            }
-            : null,
+        Description = ToDocker(node.Description ?? new NodeDescription()),
+        Status = ToDocker(node.Status ?? new NodeStatus()),
+        ManagerStatus = ToDocker(node.ManagerStatus),
     }.WithIdAndTimes(node);
 
     /// <summary>Converts the spec of a node.</summary>
@@ -54,41 +45,26 @@ internal static class NodeMapping
             : throw EngineApiException.BadRequest($"invalid Availability: \"{spec.Availability}\""),
     };
 
-    private static DockerNodeDescription ToDocker(NodeDescription description) => new()
-    {
-        Hostname = description.Hostname,
-        Platform = new DockerPlatform
-        {
-            Architecture = description.Platform?.Architecture ?? "",
-            Os = description.Platform?.Os ?? "",
-        },
-        Resources = description.Resources is { } resources ? ResourceMapping.ToDocker(resources) : new DockerResources(),
-        Engine = new DockerEngineDescription
-        {
-            EngineVersion = description.Engine?.EngineVersion ?? "",
-            Labels = ObjectMapping.GetUserLabels(description.Engine?.Labels),
+    private static partial DockerNodeDescription ToDocker(NodeDescription stored);
 
-            // Docker has no plugins for runtimes.
-            Plugins =
-            [
-                .. (description.Engine?.Plugins ?? []).Where(static p => p.Type != RuntimeNames.PluginType)
-                    .Select(static p => new DockerPluginDescription { Type = p.Type, Name = p.Name }),
-            ],
-        },
-        TlsInfo = new DockerTlsInfo
-        {
-            TrustRoot = description.TlsInfo?.TrustRoot.ToStringUtf8() ?? "",
-            CertIssuerSubject = description.TlsInfo?.CertIssuerSubject.ToByteArray(),
-            CertIssuerPublicKey = description.TlsInfo?.CertIssuerPublicKey.ToByteArray(),
-        },
-        CsiInfo = [.. description.CsiInfo.Select(static c => new DockerNodeStorage
-        {
-            PluginName = c.PluginName,
-            NodeId = c.NodeId,
-            MaxVolumesPerNode = c.MaxVolumesPerNode,
-            AccessibleTopology = c.AccessibleTopology is { } topology
-                ? new DockerTopology { Segments = ObjectMapping.ToMap(topology.Segments) }
-                : null,
-        })],
+    private static partial DockerNodeStatus ToDocker(NodeStatus stored);
+
+    private static partial DockerManagerStatus? ToDocker(ManagerStatus? stored);
+
+    private static DockerResources ToDocker(Resources stored) => ResourceMapping.ToDocker(stored);
+
+    private static DockerEngineDescription ToDocker(EngineDescription stored) => new()
+    {
+        EngineVersion = stored.EngineVersion,
+        Labels = ObjectMapping.GetUserLabels(stored.Labels),
+
+        // Docker has no plugins for runtimes.
+        Plugins = [.. stored.Plugins.Where(static p => p.Type != RuntimeNames.PluginType).Select(ToDocker)],
     };
+
+    private static partial DockerPluginDescription ToDocker(PluginDescription stored);
+
+    private static string ToText(NodeStatus.Types.State stored) => EnumText.Write(stored);
+
+    private static string ToText(RaftMemberStatus.Types.Reachability stored) => EnumText.Write(stored);
 }

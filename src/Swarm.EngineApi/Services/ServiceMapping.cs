@@ -30,7 +30,7 @@ internal static class ServiceMapping
         {
             Spec = spec,
             PreviousSpec = service.PreviousSpec is { } previous ? ServiceSpecMapping.ToDocker(previous) : null,
-            Endpoint = EndpointMapping.ToDocker(service.Endpoint),
+            Endpoint = EndpointMapping.ToDocker(service.Endpoint ?? new Endpoint()),
             UpdateStatus = service.UpdateStatus is { } update ? ToDocker(update) : null,
             JobStatus = service.JobStatus is { } job ? ToDocker(job) : null,
         }.WithIdAndTimes(service);

@@ -44,7 +44,7 @@ internal static class TaskMapping
         ContainerStatus = status.Container is { } container
             ? new DockerContainerStatus { ContainerId = container.ContainerId, Pid = container.Pid, ExitCode = container.ExitCode }
             : null,
-        PortStatus = new DockerPortStatus { Ports = EndpointMapping.ToDocker(status.PortStatus?.Ports) },
+        PortStatus = EndpointMapping.ToDocker(status.PortStatus ?? new PortStatus()),
     };
 
     // The docker command shows no other text of a task. Tools compare Docker's words for an unhealthy container.

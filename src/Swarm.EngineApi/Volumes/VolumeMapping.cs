@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.Collections;
+using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Nodes;
 using Swarm.EngineApi.Objects;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using PublishState = Swarm.Api.VolumePublishStatus.Types.State;
@@ -14,7 +13,8 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 namespace Swarm.EngineApi.Volumes;
 
 /// <summary>Converts cluster volumes.</summary>
-internal static class VolumeMapping
+[Mapper]
+internal static partial class VolumeMapping
 {
     /// <summary>Converts a volume.</summary>
     public static DockerVolume ToDocker(Volume volume)
@@ -25,21 +25,8 @@ internal static class VolumeMapping
             ClusterVolume = new DockerClusterVolume
             {
                 Spec = ToDocker(volume.Spec ?? new VolumeSpec()),
-                PublishStatus = [.. volume.PublishStatus.Select(static s => new DockerPublishStatus
-                {
-                    NodeId = s.NodeId,
-                    State = GetText(s.State),
-                    PublishContext = ObjectMapping.ToMap(s.PublishContext),
-                })],
-                Info = volume.VolumeInfo is { } info
-                    ? new DockerVolumeInfo
-                    {
-                        CapacityBytes = info.CapacityBytes,
-                        VolumeContext = ObjectMapping.ToMap(info.VolumeContext),
-                        VolumeId = info.VolumeId,
-                        AccessibleTopology = ToDocker(info.AccessibleTopology),
-                    }
-                    : null,
+                PublishStatus = [.. volume.PublishStatus.Select(ToDocker)],
+                Info = ToDocker(volume.VolumeInfo),
             }.WithIdAndTimes(volume),
 
             // Docker writes the same time here in another format.
@@ -56,54 +43,33 @@ internal static class VolumeMapping
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static VolumeSpec ToSpec(DockerVolumeRequest request)
     {
-        DockerClusterVolumeSpec sent = request.ClusterVolumeSpec ?? new DockerClusterVolumeSpec();
-        return new VolumeSpec
-        {
-            Annotations = ObjectMapping.ToAnnotations(request.Name, request.Labels),
-            Group = sent.Group,
-            Driver = new Driver { Name = request.Driver, Options = { request.DriverOpts ?? [] } },
-            AccessMode = sent.AccessMode is { } mode ? ToAccessMode(mode) : null,
-            Secrets = { (sent.Secrets ?? []).Select(static s => new VolumeSecret { Key = s.Key, Secret = s.Secret }) },
-            AccessibilityRequirements = sent.AccessibilityRequirements is { } places
-                ? new TopologyRequirement
-                {
-                    Requisite = { (places.Requisite ?? []).Select(ToTopology) },
-                    Preferred = { (places.Preferred ?? []).Select(ToTopology) },
-                }
-                : null,
-            CapacityRange = sent.CapacityRange is { } size
-                ? new CapacityRange { RequiredBytes = size.RequiredBytes, LimitBytes = size.LimitBytes }
-                : null,
-            Availability = EnumText.Read<Availability>(sent.Availability, "Availability"),
-        };
+        VolumeSpec spec = ToStored(request.ClusterVolumeSpec ?? new DockerClusterVolumeSpec());
+        spec.Annotations = ObjectMapping.ToAnnotations(request.Name, request.Labels);
+        spec.Driver = new Driver { Name = request.Driver, Options = { request.DriverOpts ?? [] } };
+        return spec;
     }
 
-    private static DockerClusterVolumeSpec ToDocker(VolumeSpec spec) => new()
-    {
-        Group = spec.Group,
-        AccessMode = spec.AccessMode is { } mode
-            ? new DockerAccessMode
-            {
-                Scope = mode.Scope == Scope.MultiNode ? "multi" : "single",
-                Sharing = EnumText.Write(mode.Sharing),
-                MountVolume = mode.Mount is { } mount ? new DockerMountVolume { FsType = mount.FsType, MountFlags = [.. mount.MountFlags] } : null,
-                BlockVolume = mode.Block is null ? null : new DockerBlockVolume(),
-            }
-            : null,
-        AccessibilityRequirements = spec.AccessibilityRequirements is { } places
-            ? new DockerTopologyRequirement { Requisite = ToDocker(places.Requisite), Preferred = ToDocker(places.Preferred) }
-            : null,
-        CapacityRange = spec.CapacityRange is { } size
-            ? new DockerCapacityRange { RequiredBytes = size.RequiredBytes, LimitBytes = size.LimitBytes }
-            : null,
-        Secrets = [.. spec.Secrets.Select(static s => new DockerVolumeSecret { Key = s.Key, Secret = s.Secret })],
-        Availability = EnumText.Write(spec.Availability),
-    };
+    private static partial DockerClusterVolumeSpec ToDocker(VolumeSpec stored);
 
-    private static List<DockerTopology> ToDocker(RepeatedField<Topology> places) =>
-        [.. places.Select(static t => new DockerTopology { Segments = ObjectMapping.ToMap(t.Segments) })];
+    [MapperIgnoreTarget(nameof(VolumeSpec.Annotations))]
+    [MapperIgnoreTarget(nameof(VolumeSpec.Driver))]
+    private static partial VolumeSpec ToStored(DockerClusterVolumeSpec sent);
 
-    private static Topology ToTopology(DockerTopology place) => new() { Segments = { place.Segments ?? [] } };
+    private static partial DockerPublishStatus ToDocker(VolumePublishStatus stored);
+
+    private static partial DockerVolumeInfo? ToDocker(VolumeInfo? stored);
+
+    [MapProperty(nameof(VolumeAccessMode.Mount), nameof(DockerAccessMode.MountVolume))]
+    [MapProperty(nameof(VolumeAccessMode.Block), nameof(DockerAccessMode.BlockVolume))]
+    private static partial DockerAccessMode ToDocker(VolumeAccessMode stored);
+
+    private static string ToText(Scope stored) => stored == Scope.MultiNode ? "multi" : "single";
+
+    private static string ToText(Sharing stored) => EnumText.Write(stored);
+
+    private static string ToText(Availability stored) => EnumText.Write(stored);
+
+    private static Availability ToAvailability(string sent) => EnumText.Read<Availability>(sent, "Availability");
 
     private static VolumeAccessMode ToAccessMode(DockerAccessMode mode)
     {
@@ -133,7 +99,7 @@ internal static class VolumeMapping
         return result;
     }
 
-    private static string GetText(PublishState state) => state switch
+    private static string ToText(PublishState state) => state switch
     {
         PublishState.PendingPublish => "pending-publish",
         PublishState.Published => "published",

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Tasks;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
@@ -11,41 +12,17 @@ using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the addresses, ports and networks of services.</summary>
-internal static class EndpointMapping
+[Mapper]
+internal static partial class EndpointMapping
 {
-    /// <summary>Converts the assigned addresses and ports of a service.</summary>
-    public static DockerEndpoint ToDocker(Endpoint? stored) => new()
-    {
-        Spec = ToDocker(stored?.Spec) ?? new DockerEndpointSpec(),
-        Ports = ToDocker(stored?.Ports),
-        VirtualIps = [.. (stored?.VirtualIps ?? []).Select(static v => new DockerVirtualIp { NetworkId = v.NetworkId, Addr = v.Addr })],
-    };
+    public static partial DockerEndpoint ToDocker(Endpoint stored);
 
-    /// <summary>Converts the requested endpoint of a service.</summary>
-    public static DockerEndpointSpec? ToDocker(EndpointSpec? stored) =>
-        stored is null ? null : new DockerEndpointSpec { Mode = EnumText.Write(stored.Mode), Ports = ToDocker(stored.Ports) };
+    public static partial DockerEndpointSpec? ToDocker(EndpointSpec? stored);
 
-    /// <summary>Converts ports.</summary>
-    public static List<DockerPortConfig> ToDocker(IEnumerable<PortConfig>? stored) => [.. (stored ?? []).Select(static p =>
-        new DockerPortConfig
-        {
-            Name = p.Name,
-            Protocol = EnumText.Write(p.Protocol),
-            TargetPort = p.TargetPort,
-            PublishedPort = p.PublishedPort,
-            PublishMode = EnumText.Write(p.PublishMode),
-        })];
+    public static partial DockerPortStatus ToDocker(PortStatus stored);
 
-    /// <summary>Converts requests for networks.</summary>
-    public static List<DockerNetworkAttachmentConfig> ToDocker(IEnumerable<NetworkAttachmentConfig> stored) => [.. stored.Select(static n =>
-        new DockerNetworkAttachmentConfig
-        {
-            Target = n.Target,
-            Aliases = [.. n.Aliases],
-            DriverOpts = ObjectMapping.CopyMap(n.DriverAttachmentOpts),
-        })];
+    public static partial List<DockerNetworkAttachmentConfig> ToDocker(IEnumerable<NetworkAttachmentConfig> stored);
 
-    /// <summary>Converts the requested endpoint of a service from a client.</summary>
     /// <exception cref="EngineApiException">A value is unknown.</exception>
     public static EndpointSpec? ToStored(DockerEndpointSpec? sent) => sent is null ? null : new EndpointSpec
     {
@@ -55,25 +32,25 @@ internal static class EndpointMapping
             "dnsrr" => ResolutionMode.Dnsrr,
             _ => throw EngineApiException.BadRequest($"invalid resolution mode: \"{sent.Mode}\""),
         },
-        Ports =
-        {
-            (sent.Ports ?? []).Select(static p => new PortConfig
-            {
-                Name = p.Name,
-                Protocol = EnumText.Read<Protocol>(p.Protocol, "Protocol"),
-                TargetPort = p.TargetPort,
-                PublishedPort = p.PublishedPort,
-                PublishMode = EnumText.Read<PublishMode>(p.PublishMode, "PublishMode"),
-            }),
-        },
+        Ports = { (sent.Ports ?? []).Select(ToStored) },
     };
 
-    /// <summary>Converts requests for networks from a client.</summary>
-    public static IEnumerable<NetworkAttachmentConfig> ToStored(List<DockerNetworkAttachmentConfig>? sent) =>
-        (sent ?? []).Select(static n => new NetworkAttachmentConfig
-        {
-            Target = n.Target,
-            Aliases = { n.Aliases ?? [] },
-            DriverAttachmentOpts = { n.DriverOpts ?? [] },
-        });
+    [MapProperty(nameof(DockerNetworkAttachmentConfig.DriverOpts), nameof(NetworkAttachmentConfig.DriverAttachmentOpts))]
+    [MapperIgnoreTarget(nameof(NetworkAttachmentConfig.Addresses))]
+    public static partial NetworkAttachmentConfig ToStored(DockerNetworkAttachmentConfig sent);
+
+    [MapProperty(nameof(NetworkAttachmentConfig.DriverAttachmentOpts), nameof(DockerNetworkAttachmentConfig.DriverOpts))]
+    private static partial DockerNetworkAttachmentConfig ToDocker(NetworkAttachmentConfig stored);
+
+    private static partial PortConfig ToStored(DockerPortConfig sent);
+
+    private static string ToText(ResolutionMode stored) => EnumText.Write(stored);
+
+    private static string ToText(Protocol stored) => EnumText.Write(stored);
+
+    private static Protocol ToProtocol(string sent) => EnumText.Read<Protocol>(sent, "Protocol");
+
+    private static string ToText(PublishMode stored) => EnumText.Write(stored);
+
+    private static PublishMode ToPublishMode(string sent) => EnumText.Read<PublishMode>(sent, "PublishMode");
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
+using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
@@ -7,88 +8,48 @@ using Swarm.EngineApi.Objects;
 using BindOptions = Swarm.Api.Mount.Types.BindOptions;
 using Consistency = Swarm.Api.Mount.Types.Consistency;
 using MountType = Swarm.Api.Mount.Types.Type;
-using TmpfsOptions = Swarm.Api.Mount.Types.TmpfsOptions;
-using VolumeOptions = Swarm.Api.Mount.Types.VolumeOptions;
+using Propagation = Swarm.Api.Mount.Types.BindOptions.Types.Propagation;
 
 namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the mounts of containers. Docker loses some options of bind mounts; this API keeps them.</summary>
-internal static class MountMapping
+[Mapper]
+[UseStaticMapper(typeof(ValueMapping))]
+internal static partial class MountMapping
 {
-    /// <summary>Converts a mount.</summary>
-    public static DockerMount ToDocker(Mount stored) => new()
-    {
-        Type = EnumText.Write(stored.Type),
-        Source = stored.Source,
-        Target = stored.Target,
-        ReadOnly = stored.Readonly,
-        Consistency = stored.Consistency == Consistency.Default ? "" : EnumText.Write(stored.Consistency),
-        BindOptions = stored.BindOptions is { } bind
-            ? new()
-            {
-                Propagation = EnumText.Write(bind.Propagation),
-                NonRecursive = bind.Nonrecursive,
-                CreateMountpoint = bind.Createmountpoint,
-                ReadOnlyNonRecursive = bind.Readonlynonrecursive,
-                ReadOnlyForceRecursive = bind.Readonlyforcerecursive,
-            }
-            : null,
-        VolumeOptions = stored.VolumeOptions is { } volume
-            ? new()
-            {
-                NoCopy = volume.Nocopy,
-                Labels = ObjectMapping.CopyMap(volume.Labels),
-                Subpath = volume.Subpath,
-                DriverConfig = ValueMapping.ToDocker(volume.DriverConfig),
-            }
-            : null,
-        TmpfsOptions = stored.TmpfsOptions is { } tmpfs
-            ? new() { SizeBytes = tmpfs.SizeBytes, Mode = tmpfs.Mode, Options = ReadOptions(tmpfs.Options) }
-            : null,
-    };
+    [MapperIgnoreTarget(nameof(DockerMount.ImageOptions))]
+    [MapperIgnoreTarget(nameof(DockerMount.ClusterOptions))]
+    public static partial DockerMount ToDocker(Mount stored);
 
-    /// <summary>Converts a mount from a client.</summary>
     /// <exception cref="EngineApiException">A value is unknown. Services cannot mount images.</exception>
-    public static Mount ToStored(DockerMount sent) => new()
-    {
-        Type = EnumText.Read<MountType>(sent.Type, "MountType"),
-        Source = sent.Source,
-        Target = sent.Target,
-        Readonly = sent.ReadOnly,
-        Consistency = EnumText.TryRead(sent.Consistency, out Consistency consistency) ? consistency : Consistency.Default,
-        BindOptions = sent.BindOptions is { } bind && bind != new DockerBindOptions()
-            ? new BindOptions
-            {
-                Propagation = EnumText.Read<BindOptions.Types.Propagation>(bind.Propagation, "MountPropagation"),
-                Nonrecursive = bind.NonRecursive,
-                Createmountpoint = bind.CreateMountpoint,
-                Readonlynonrecursive = bind.ReadOnlyNonRecursive,
-                Readonlyforcerecursive = bind.ReadOnlyForceRecursive,
-            }
-            : null,
-        VolumeOptions = sent.VolumeOptions is { } volume
-            ? new VolumeOptions
-            {
-                Nocopy = volume.NoCopy,
-                Labels = { volume.Labels ?? [] },
-                Subpath = volume.Subpath,
-                DriverConfig = ValueMapping.ToStored(volume.DriverConfig),
-            }
-            : null,
-        TmpfsOptions = sent.TmpfsOptions is { } tmpfs
-            ? new TmpfsOptions { SizeBytes = tmpfs.SizeBytes, Mode = tmpfs.Mode, Options = WriteOptions(tmpfs.Options) }
-            : null,
-    };
+    public static partial Mount ToStored(DockerMount sent);
+
+    private static string ToText(MountType stored) => EnumText.Write(stored);
+
+    private static MountType ToMountType(string sent) => EnumText.Read<MountType>(sent, "MountType");
+
+    private static string ToText(Propagation stored) => EnumText.Write(stored);
+
+    private static Propagation ToPropagation(string sent) => EnumText.Read<Propagation>(sent, "MountPropagation");
+
+    private static string ToText(Consistency stored) => stored == Consistency.Default ? "" : EnumText.Write(stored);
+
+    private static Consistency ToConsistency(string sent) => EnumText.TryRead(sent, out Consistency value) ? value : Consistency.Default;
+
+    [UserMapping(Default = true)]
+    private static BindOptions? ToStored(DockerBindOptions? sent) => sent is null || sent == new DockerBindOptions() ? null : Copy(sent);
+
+    private static partial BindOptions Copy(DockerBindOptions sent);
 
     // SwarmKit has one text for the options, so Docker stores them as JSON. It stores "null" if there are none.
     private static string WriteOptions(List<List<string>>? options) =>
         options is { Count: > 0 } ? Encoding.UTF8.GetString(EngineJson.Write(options, escapesHtml: true).Span).TrimEnd('\n') : "";
 
-    private static List<List<string>>? ReadOptions(string text)
+    private static List<List<string>>? ReadOptions(string? text)
     {
         try
         {
-            return text.Length == 0 ? null : EngineJson.Read<List<List<string>>>(Encoding.UTF8.GetBytes(text));
+            return string.IsNullOrEmpty(text) ? null : EngineJson.Read<List<List<string>>>(Encoding.UTF8.GetBytes(text));
         }
         catch (EngineApiException)
         {

@@ -1,58 +1,36 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf;
+using Riok.Mapperly.Abstractions;
 using Swarm.Api;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using AppArmor = Swarm.Api.Privileges.Types.AppArmorOpts;
+using Swarm.EngineApi.Objects;
+using AppArmorMode = Swarm.Api.Privileges.Types.AppArmorOpts.Types.AppArmorMode;
 using CredentialSpec = Swarm.Api.Privileges.Types.CredentialSpec;
-using Seccomp = Swarm.Api.Privileges.Types.SeccompOpts;
-using SelinuxContext = Swarm.Api.Privileges.Types.SELinuxContext;
-using Source = Swarm.Api.Privileges.Types.CredentialSpec.SourceOneofCase;
+using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 
 namespace Swarm.EngineApi.Services.Specs;
 
 /// <summary>Converts the privileges of containers.</summary>
-internal static class PrivilegesMapping
+[Mapper]
+[UseStaticMapper(typeof(ValueMapping))]
+internal static partial class PrivilegesMapping
 {
-    /// <summary>Converts privileges.</summary>
-    public static DockerPrivileges? ToDocker(Privileges? stored) => stored is null ? null : new DockerPrivileges
-    {
-        CredentialSpec = stored.CredentialSpec is { SourceCase: not Source.None } credentials
-            ? new() { Config = credentials.Config, File = credentials.File, Registry = credentials.Registry }
-            : null,
-        SelinuxContext = stored.SelinuxContext is { } labels
-            ? new() { Disable = labels.Disable, User = labels.User, Role = labels.Role, Type = labels.Type, Level = labels.Level }
-            : null,
-        Seccomp = stored.Seccomp is { } seccomp
-            ? new() { Mode = EnumText.Write(seccomp.Mode), Profile = seccomp.Profile.ToByteArray() }
-            : null,
-        AppArmor = stored.Apparmor is { } profile ? new() { Mode = EnumText.Write(profile.Mode) } : null,
-        NoNewPrivileges = stored.NoNewPrivileges,
-    };
+    public static partial DockerPrivileges ToDocker(Privileges stored);
 
-    /// <summary>Converts privileges from a client.</summary>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
-    public static Privileges? ToStored(DockerPrivileges? sent) => sent is null ? null : new Privileges
-    {
-        CredentialSpec = sent.CredentialSpec is { } credentials ? ToStored(credentials) : null,
-        SelinuxContext = sent.SelinuxContext is { } labels
-            ? new SelinuxContext
-            {
-                Disable = labels.Disable, User = labels.User, Role = labels.Role, Type = labels.Type, Level = labels.Level,
-            }
-            : null,
-        Seccomp = sent.Seccomp is { } seccomp
-            ? new Seccomp
-            {
-                Mode = EnumText.Read<Seccomp.Types.SeccompMode>(seccomp.Mode, "SeccompMode"),
-                Profile = ByteString.CopyFrom(seccomp.Profile ?? []),
-            }
-            : null,
-        Apparmor = sent.AppArmor is { } profile
-            ? new AppArmor { Mode = EnumText.Read<AppArmor.Types.AppArmorMode>(profile.Mode, "AppArmorMode") }
-            : null,
-        NoNewPrivileges = sent.NoNewPrivileges,
-    };
+    public static partial Privileges ToStored(DockerPrivileges sent);
+
+    private static string ToText(SeccompMode stored) => EnumText.Write(stored);
+
+    private static SeccompMode ToSeccompMode(string sent) => EnumText.Read<SeccompMode>(sent, "SeccompMode");
+
+    private static string ToText(AppArmorMode stored) => EnumText.Write(stored);
+
+    private static AppArmorMode ToAppArmorMode(string sent) => EnumText.Read<AppArmorMode>(sent, "AppArmorMode");
+
+    private static DockerCredentialSpec? ToDocker(CredentialSpec? stored) => stored is { SourceCase: not CredentialSpec.SourceOneofCase.None }
+        ? new() { Config = stored.Config, File = stored.File, Registry = stored.Registry }
+        : null;
 
     private static CredentialSpec ToStored(DockerCredentialSpec sent)
     {

@@ -44,7 +44,7 @@ internal static class ServiceSpecMapping
             Update = PolicyMapping.ToStored(sent.UpdateConfig),
             Rollback = PolicyMapping.ToStored(sent.RollbackConfig),
 #pragma warning disable CS0612 // Old clients still send networks here.
-            Networks = { EndpointMapping.ToStored(sent.Networks) },
+            Networks = { (sent.Networks ?? []).Select(EndpointMapping.ToStored) },
 #pragma warning restore CS0612
             Endpoint = EndpointMapping.ToStored(sent.EndpointSpec),
         };

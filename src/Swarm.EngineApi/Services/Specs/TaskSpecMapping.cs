@@ -62,7 +62,7 @@ internal static class TaskSpecMapping
         {
             Resources = ResourceMapping.ToStored(sent.Resources),
             LogDriver = ValueMapping.ToStored(sent.LogDriver),
-            Networks = { EndpointMapping.ToStored(sent.Networks) },
+            Networks = { (sent.Networks ?? []).Select(EndpointMapping.ToStored) },
             ForceUpdate = sent.ForceUpdate,
         };
         switch (sent.Runtime)
