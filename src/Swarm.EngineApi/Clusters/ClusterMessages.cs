@@ -137,8 +137,8 @@ internal sealed record DockerEncryptionConfig
     public bool AutoLockManagers { get; set; }
 }
 
-/// <summary>A request to create a cluster.</summary>
-internal sealed record DockerInitRequest
+/// <summary>The settings of this node in a request to create or join a cluster.</summary>
+internal abstract record DockerEntryRequest
 {
     public string ListenAddr { get; set; } = "";
 
@@ -146,6 +146,12 @@ internal sealed record DockerInitRequest
 
     public string DataPathAddr { get; set; } = "";
 
+    public string Availability { get; set; } = "";
+}
+
+/// <summary>A request to create a cluster.</summary>
+internal sealed record DockerInitRequest : DockerEntryRequest
+{
     public uint DataPathPort { get; set; }
 
     /// <summary>Gets or sets whether this manager continues alone, after a majority of the managers was lost.</summary>
@@ -155,27 +161,17 @@ internal sealed record DockerInitRequest
 
     public bool AutoLockManagers { get; set; }
 
-    public string Availability { get; set; } = "";
-
     public List<string>? DefaultAddrPool { get; set; }
 
     public uint SubnetSize { get; set; }
 }
 
 /// <summary>A request to join a cluster.</summary>
-internal sealed record DockerJoinRequest
+internal sealed record DockerJoinRequest : DockerEntryRequest
 {
-    public string ListenAddr { get; set; } = "";
-
-    public string AdvertiseAddr { get; set; } = "";
-
-    public string DataPathAddr { get; set; } = "";
-
     public List<string>? RemoteAddrs { get; set; }
 
     public string JoinToken { get; set; } = "";
-
-    public string Availability { get; set; } = "";
 }
 
 /// <summary>The key that unlocks managers: the request to unlock a manager, and the response with the current key.</summary>

@@ -24,16 +24,11 @@ internal static class ClusterSettings
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<SwarmNodeOptions> Read(DockerInitRequest request, string ownAddress)
     {
-        IPEndPoint listen = FindListen(request.ListenAddr, ownAddress);
-        string? advertise = request.AdvertiseAddr.Length == 0
-            ? null : AddressResolver.FindAdvertise(request.AdvertiseAddr, listen.Port).ToString();
-        string? dataPath = ReadDataPath(request.DataPathAddr);
-        NodeSpec.Types.Availability? availability = ReadAvailability(request.Availability);
+        Action<SwarmNodeOptions> configure = Read(request, ownAddress, static (text, port) => AddressResolver.FindAdvertise(text, port).ToString());
         CheckNetworks(request);
         return options =>
         {
-            SetAddresses(options, listen, advertise, dataPath);
-            options.Availability = availability ?? options.Availability;
+            configure(options);
             options.AutoLock = request.AutoLockManagers;
             options.AddressPools = request.DefaultAddrPool is { Count: > 0 } pools ? pools : options.AddressPools;
             options.SubnetSize = request.SubnetSize == 0 ? options.SubnetSize : (int)request.SubnetSize;
@@ -45,44 +40,36 @@ internal static class ClusterSettings
     /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
-    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress)
+    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress) => Read(request, ownAddress, TryFindAdvertise);
+
+    private static Action<SwarmNodeOptions> Read(DockerEntryRequest request, string ownAddress, Func<string, int, string?> findAdvertise)
     {
-        IPEndPoint listen = FindListen(request.ListenAddr, ownAddress);
-        string? advertise = FindAdvertise(request.AdvertiseAddr, listen.Port);
-        string? dataPath = ReadDataPath(request.DataPathAddr);
+        IPEndPoint listen = AddressResolver.FindListen(request.ListenAddr == DefaultAddress && ownAddress.Length > 0 ? ownAddress : request.ListenAddr);
+        string? advertise = request.AdvertiseAddr.Length == 0 ? null : findAdvertise(request.AdvertiseAddr, listen.Port);
+        string? dataPath = request.DataPathAddr.Length == 0 ? null : AddressResolver.FindDataPath(request.DataPathAddr).ToString();
         NodeSpec.Types.Availability? availability = ReadAvailability(request.Availability);
         return options =>
         {
-            SetAddresses(options, listen, advertise, dataPath);
+            // The option of the node names the machine, and the request selects the port.
+            string own = options.Advertise.Length == 0 ? "" : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
+            (options.Listen, options.Advertise) = (listen.ToString(), advertise ?? own);
+            options.DataPathAddress = dataPath ?? options.DataPathAddress;
             options.Availability = availability ?? options.Availability;
         };
     }
 
-    private static IPEndPoint FindListen(string sent, string ownAddress) =>
-        AddressResolver.FindListen(sent == DefaultAddress && ownAddress.Length > 0 ? ownAddress : sent);
-
-    private static void SetAddresses(SwarmNodeOptions options, IPEndPoint listen, string? advertise, string? dataPath)
-    {
-        // The option of the node names the machine, and the request selects the port.
-        string own = options.Advertise.Length == 0 ? "" : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
-        (options.Listen, options.Advertise) = (listen.ToString(), advertise ?? own);
-        options.DataPathAddress = dataPath ?? options.DataPathAddress;
-    }
-
     // Docker ignores a wrong address here, because the managers see the address of the node.
-    private static string? FindAdvertise(string text, int port)
+    private static string? TryFindAdvertise(string text, int port)
     {
         try
         {
-            return text.Length == 0 ? null : AddressResolver.FindAdvertise(text, port).ToString();
+            return AddressResolver.FindAdvertise(text, port).ToString();
         }
         catch (EngineApiException)
         {
             return null;
         }
     }
-
-    private static string? ReadDataPath(string text) => text.Length == 0 ? null : AddressResolver.FindDataPath(text).ToString();
 
     private static NodeSpec.Types.Availability? ReadAvailability(string text) => text.ToUpperInvariant() switch
     {
