@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Standalone.Systems;
 using Swarm.Security;
 
 namespace Swarm.EngineApi.Clusters;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
 
 namespace Swarm.EngineApi.Json;

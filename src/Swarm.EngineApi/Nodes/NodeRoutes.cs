@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
-using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;

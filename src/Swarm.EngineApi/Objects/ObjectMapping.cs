@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.Collections;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Objects;

@@ -7,6 +7,7 @@ using Swarm.EngineApi.Json;
 
 // Mapperly writes the partial methods of the classes with [Mapper] during the build. They copy the properties with equal names, so a new
 // field is one line in its message. A value of another type needs a method for its two types. The build fails if a property has no source.
+// Mapperly treats all references in stored messages as nullable, so the types of such a method are nullable, too.
 [assembly: MapperDefaults(
     PropertyNameMappingStrategy = PropertyNameMappingStrategy.CaseInsensitive,
     RequiredMappingStrategy = RequiredMappingStrategy.Target,
@@ -22,7 +23,7 @@ internal static class ValueMapping
 
     public static Driver? ToStored(DockerDriver? sent) => sent is null ? null : new Driver { Name = sent.Name, Options = { sent.Options ?? [] } };
 
-    public static ByteString ToStored(byte[]? sent) => ByteString.CopyFrom(sent ?? []);
+    public static ByteString? ToStored(byte[]? sent) => ByteString.CopyFrom(sent ?? []);
 
     public static byte[] ToBytes(ByteString stored) => stored.ToByteArray();
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Systems;

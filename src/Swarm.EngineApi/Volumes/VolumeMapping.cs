@@ -63,6 +63,8 @@ internal static partial class VolumeMapping
     [MapProperty(nameof(VolumeAccessMode.Block), nameof(DockerAccessMode.BlockVolume))]
     private static partial DockerAccessMode ToDocker(VolumeAccessMode stored);
 
+    private static DockerBlockVolume ToDocker(VolumeAccessMode.Types.BlockVolume _) => new();
+
     private static string ToText(Scope stored) => stored == Scope.MultiNode ? "multi" : "single";
 
     private static string ToText(Sharing stored) => EnumText.Write(stored);

@@ -72,10 +72,10 @@ public sealed class ClusterStateTests : IAsyncDisposable
 
         Assert.Equal("active/worker", await worker.GetStateAsync());
         Assert.Equal(("active", "", false), Describe(worker));
-        Messages.DockerSwarmInfo info = SwarmInfo.Create(worker.Node);
+        DockerSwarmInfo info = SwarmInfo.Create(worker.Node);
         await Eventually.TrueAsync(() => (info = SwarmInfo.Create(worker.Node)).RemoteManagers is not null);
         Assert.Equal(
-            new Messages.DockerPeer { NodeId = manager.Node.NodeId, Addr = "10.0.0.1:2377" }, Assert.Single(info.RemoteManagers!));
+            new DockerPeer { NodeId = manager.Node.NodeId, Addr = "10.0.0.1:2377" }, Assert.Single(info.RemoteManagers!));
         Assert.Equal("10.0.0.2", info.NodeAddr);
         AssertError(503, NodeStates.Worker, await worker.GetAsync("/swarm"));
         AssertError(503, NodeStates.Worker, await worker.UnlockAsync("bogus"));
@@ -118,7 +118,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
 
         app = await _kit.RestartAsync(app);
 
-        Messages.DockerSwarmInfo info = SwarmInfo.Create(app.Node);
+        DockerSwarmInfo info = SwarmInfo.Create(app.Node);
         Assert.Equal(("locked", "10.0.0.7"), (info.LocalNodeState, info.NodeAddr));
         Assert.Null(info.RemoteManagers);
     }
@@ -160,7 +160,7 @@ public sealed class ClusterStateTests : IAsyncDisposable
 
     private static (string State, string Error, bool IsControlAvailable) Describe(EngineApp app)
     {
-        Messages.DockerSwarmInfo info = SwarmInfo.Create(app.Node);
+        DockerSwarmInfo info = SwarmInfo.Create(app.Node);
         return (info.LocalNodeState, info.ControlAvailable ? "" : info.Error, info.ControlAvailable);
     }
 

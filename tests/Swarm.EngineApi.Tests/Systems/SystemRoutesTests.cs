@@ -3,7 +3,9 @@ using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Forwarding;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Systems;
+using Swarm.EngineApi.Tests.Forwarding;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Runtime.Docker.Tests.Engine;
 
@@ -51,7 +53,7 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     {
         JsonElement engine = JsonElement.Parse("""{"Swarm":{"LocalNodeState":"active","NodeID":"other"},"Warnings":null}""");
 
-        JsonElement info = JsonElement.Parse(SystemInfo.Write(engine, new DockerSwarmInfo { NodeId = "own" }, problem: null).Span);
+        JsonElement info = JsonElement.Parse(JsonFields.Write(SystemInfo.Create(engine, new DockerSwarmInfo { NodeId = "own" }, problem: null)).Span);
 
         Assert.Equal("own", info.GetProperty("Swarm").GetProperty("NodeID").GetString());
         Assert.StartsWith(
@@ -65,7 +67,7 @@ public sealed class SystemRoutesTests : IAsyncDisposable
     {
         JsonElement engine = JsonElement.Parse("""{"Swarm":null,"Warnings":["first"]}""");
 
-        JsonElement info = JsonElement.Parse(SystemInfo.Write(engine, new DockerSwarmInfo { Managers = 2 }, problem: null).Span);
+        JsonElement info = JsonElement.Parse(JsonFields.Write(SystemInfo.Create(engine, new DockerSwarmInfo { Managers = 2 }, problem: null)).Span);
         JsonElement swarm = info.GetProperty("Swarm");
 
         string[] warnings = [.. info.GetProperty("Warnings").EnumerateArray().Select(static w => w.GetString()!)];

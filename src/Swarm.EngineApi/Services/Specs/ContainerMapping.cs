@@ -36,6 +36,8 @@ internal static partial class ContainerMapping
 
     private static Isolation ToIsolation(string sent) => EnumText.Read<Isolation>(sent, "Isolation");
 
+    private static DockerRuntimeTarget ToDocker(RuntimeTarget _) => new();
+
     private static partial FileTarget ToStored(DockerFileTarget sent);
 
     private static ConfigReference ToStored(DockerConfigReference sent) => (sent.File, sent.Runtime) switch

@@ -17,7 +17,7 @@ internal static partial class EndpointMapping
 {
     public static partial DockerEndpoint ToDocker(Endpoint stored);
 
-    public static partial DockerEndpointSpec? ToDocker(EndpointSpec? stored);
+    public static partial DockerEndpointSpec ToDocker(EndpointSpec stored);
 
     public static partial DockerPortStatus ToDocker(PortStatus stored);
 

@@ -19,7 +19,7 @@ internal static partial class MountMapping
 {
     [MapperIgnoreTarget(nameof(DockerMount.ImageOptions))]
     [MapperIgnoreTarget(nameof(DockerMount.ClusterOptions))]
-    public static partial DockerMount ToDocker(Mount stored);
+    public static partial DockerMount ToDocker(Mount? stored);
 
     /// <exception cref="EngineApiException">A value is unknown. Services cannot mount images.</exception>
     public static partial Mount ToStored(DockerMount sent);
@@ -42,7 +42,7 @@ internal static partial class MountMapping
     private static partial BindOptions Copy(DockerBindOptions sent);
 
     // SwarmKit has one text for the options, so Docker stores them as JSON. It stores "null" if there are none.
-    private static string WriteOptions(List<List<string>>? options) =>
+    private static string? WriteOptions(List<List<string>>? options) =>
         options is { Count: > 0 } ? Encoding.UTF8.GetString(EngineJson.Write(options, escapesHtml: true).Span).TrimEnd('\n') : "";
 
     private static List<List<string>>? ReadOptions(string? text)

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
-using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
@@ -24,7 +23,7 @@ internal static class ServiceSpecMapping
 #pragma warning disable CS0612 // Old clients still send networks here.
         Networks = EndpointMapping.ToDocker(stored.Networks),
 #pragma warning restore CS0612
-        EndpointSpec = EndpointMapping.ToDocker(stored.Endpoint),
+        EndpointSpec = stored.Endpoint is { } endpoint ? EndpointMapping.ToDocker(endpoint) : null,
     };
 
     /// <summary>Converts a spec from a client.</summary>
