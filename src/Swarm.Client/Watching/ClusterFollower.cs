@@ -70,7 +70,9 @@ internal abstract class ClusterFollower(SwarmClient client, TimeProvider time, T
             }
 
             OnEnded(typeof(T).Name, error);
-            await Task.Delay(delay.Next(), time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            // This wait ends without an exception after the stop.
+            await Task.WhenAny(Task.Delay(delay.Next(), time, stop));
         }
     }
 

@@ -102,7 +102,7 @@ internal sealed class EngineEventReader(INodeEngine engine, ApiVersion version, 
         attributes["type"] = NetworkObjects.Overlay;
         string id = e["Actor"].GetText("ID");
         using JsonDocument? network = await engine.GetAsync($"/networks/{id}", cancellationToken);
-        e["Actor"]!["ID"] = network is null ? id : LocalNetworks.GetClusterNetworkId(network.RootElement) ?? id;
+        e["Actor"]!["ID"] = network is null ? id : EngineNetworkReader.GetClusterNetworkId(network.RootElement) ?? id;
         return JsonFields.WriteText(e);
     }
 

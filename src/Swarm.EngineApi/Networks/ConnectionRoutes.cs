@@ -108,7 +108,7 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
         while (true)
         {
             IReadOnlyList<JsonElement> networks = await engine.ListNetworksAsync("", request.Aborted);
-            if (networks.Any(n => LocalNetworks.GetText(n, "Name") == reference && LocalNetworks.GetClusterNetworkId(n) is null))
+            if (networks.Any(n => EngineNetworkReader.GetText(n, "Name") == reference && EngineNetworkReader.GetClusterNetworkId(n) is null))
             {
                 return null;
             }
@@ -125,9 +125,9 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
             }
 
             // A worker knows only the networks of its engine.
-            string? name = networks.Where(n => LocalNetworks.GetClusterNetworkId(n) is { } id
+            string? name = networks.Where(n => EngineNetworkReader.GetClusterNetworkId(n) is { } id
                     && (network is null ? id.StartsWith(reference, StringComparison.Ordinal) : id == network.Id))
-                .Select(static n => LocalNetworks.GetText(n, "Name"))
+                .Select(static n => EngineNetworkReader.GetText(n, "Name"))
                 .OrderByDescending(n => network is not null && n == ObjectNaming.GetName(network)).FirstOrDefault();
             if (name is not null)
             {
@@ -137,7 +137,7 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
             // A worker cannot know whether a network is new or does not exist.
             bool canAppear = network is { Spec.Attachable: true } ? !network.IsNodeLocal()
                 : isNew && cluster.Node.Status.State == SwarmNodeState.Worker
-                    && !networks.Any(n => LocalNetworks.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
+                    && !networks.Any(n => EngineNetworkReader.GetText(n, "Id").StartsWith(reference, StringComparison.Ordinal));
             if (!canAppear || networks.Count == 0 || time.GetElapsedTime(start) >= MaxWait)
             {
                 return null;
@@ -150,12 +150,12 @@ internal sealed class ConnectionRoutes(ClusterAccess cluster, INodeEngine engine
     // While containers use a removed network of the cluster, the engine has its successor under a second name, which ends with the driver.
     private static string? FindLatest(IReadOnlyList<JsonElement> networks, string name, bool isNew)
     {
-        JsonElement[] own = [.. networks.Where(static n => LocalNetworks.GetClusterNetworkId(n) is not null)];
-        JsonElement[] named = Array.FindAll(own, n => LocalNetworks.GetText(n, "Name") == name);
+        JsonElement[] own = [.. networks.Where(static n => EngineNetworkReader.GetClusterNetworkId(n) is not null)];
+        JsonElement[] named = Array.FindAll(own, n => EngineNetworkReader.GetText(n, "Name") == name);
         return named is not [var first, ..] ? null
-            : own.Where(n => isNew && LocalNetworks.GetText(n, "Name") == $"{name}-{LocalNetworks.GetText(n, "Driver")}"
-                    && LocalNetworks.GetClusterNetworkId(n) != LocalNetworks.GetClusterNetworkId(first) && GetCreation(n) > GetCreation(first))
-                .Select(static n => LocalNetworks.GetText(n, "Name")).FirstOrDefault(name);
+            : own.Where(n => isNew && EngineNetworkReader.GetText(n, "Name") == $"{name}-{EngineNetworkReader.GetText(n, "Driver")}"
+                    && EngineNetworkReader.GetClusterNetworkId(n) != EngineNetworkReader.GetClusterNetworkId(first) && GetCreation(n) > GetCreation(first))
+                .Select(static n => EngineNetworkReader.GetText(n, "Name")).FirstOrDefault(name);
     }
 
     private static DateTimeOffset GetCreation(JsonElement network) =>

@@ -56,7 +56,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         }
 
         IReadOnlyList<JsonElement> others = await engine.ListNetworksAsync(request.Http.Request.QueryString.Value ?? "", request.Aborted);
-        networks.AddRange(others.Where(n => LocalNetworks.GetClusterNetworkId(n) is not { } id || !own.Contains(id)));
+        networks.AddRange(others.Where(n => EngineNetworkReader.GetClusterNetworkId(n) is not { } id || !own.Contains(id)));
         await request.WriteAsync(networks);
     }
 

@@ -11,7 +11,7 @@ namespace Swarm.EngineApi.Networks;
 /// Reads the networks of the node's Docker Engine. Containers join a network of the cluster through a network of the engine, which users do
 /// not need to see.
 /// </summary>
-internal static class LocalNetworks
+internal static class EngineNetworkReader
 {
     /// <summary>Gets the networks of the engine.</summary>
     /// <returns>The networks. Empty if the engine does not respond.</returns>
