@@ -6,8 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
 using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Security;
@@ -22,7 +20,7 @@ namespace Swarm.EngineApi.Clusters;
 /// <param name="access">The node.</param>
 /// <param name="options">The options of the API.</param>
 /// <param name="logger">Receives errors that no client receives.</param>
-internal sealed class ClusterMembership(NodeAccess access, IOptions<DockerEngineApiOptions> options, ILogger<ClusterMembership> logger)
+internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEngineApiOptions> options, ILogger<ClusterMembership> logger)
     : IDisposable
 {
     public const string AlreadyInSwarm =
@@ -182,7 +180,7 @@ internal sealed class ClusterMembership(NodeAccess access, IOptions<DockerEngine
         {
             throw NodeStates.FindProblem(status) is { } problem
                 ? EngineApiException.Unavailable(problem)
-                : new EngineApiException(StatusCodes.Status409Conflict, "swarm is not locked");
+                : EngineApiException.Conflict("swarm is not locked");
         }
 
         try
@@ -205,8 +203,7 @@ internal sealed class ClusterMembership(NodeAccess access, IOptions<DockerEngine
         }
         catch (SwarmException e)
         {
-            throw new EngineApiException(
-                StatusCodes.Status500InternalServerError, $"swarm component could not be started: {e.Message}");
+            throw EngineApiException.ServerError($"swarm component could not be started: {e.Message}");
         }
     }
 
@@ -266,7 +263,7 @@ internal sealed class ClusterMembership(NodeAccess access, IOptions<DockerEngine
         }
         catch (SwarmException)
         {
-            throw new EngineApiException(StatusCodes.Status500InternalServerError, "invalid join token");
+            throw EngineApiException.ServerError("invalid join token");
         }
     }
 

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Yarp.ReverseProxy.Forwarder;
 
@@ -13,7 +15,7 @@ namespace Swarm.EngineApi.Standalone.Engines;
 internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
 {
     private readonly Lock _lock = new();
-    private readonly ClusterState _state;
+    private readonly EngineTable _state;
     private readonly StandaloneSwarmOptions _options;
     private bool _isDisposed;
 
@@ -22,11 +24,14 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         IOptions<StandaloneSwarmOptions> options, IHttpForwarder forwarder, TimeProvider time, ILoggerFactory loggers)
     {
         _options = options.Value;
-        ILogger logger = loggers.CreateLogger("Swarm.EngineApi");
+        Logger = loggers.CreateLogger("Swarm.EngineApi");
         Time = time;
-        _state = new ClusterState(new ContainerPlacer(_options.Placement, _options.Strategy, (ulong)time.GetUtcNow().Ticks));
-        Members = [.. _options.Engines.Select(engine => new EngineMember(engine, _options, this, forwarder, time, logger))];
+        _state = new EngineTable(new ContainerPlacer(_options.Placement, _options.Strategy, (ulong)time.GetUtcNow().Ticks));
+        Members = [.. _options.Engines.Select(engine => new EngineMember(engine, _options, this, forwarder, time, Logger))];
     }
+
+    /// <summary>Gets the logger of this package.</summary>
+    public ILogger Logger { get; }
 
     /// <summary>Gets the clock.</summary>
     public TimeProvider Time { get; }
@@ -76,7 +81,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Reads or changes the state of the cluster. The function must return immediately.</summary>
-    public T Use<T>(Func<ClusterState, T> use)
+    public T Use<T>(Func<EngineTable, T> use)
     {
         lock (_lock)
         {
@@ -85,7 +90,7 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
     }
 
     /// <summary>Changes the state of the cluster. The action must return immediately.</summary>
-    public void Change(Action<ClusterState> change)
+    public void Change(Action<EngineTable> change)
     {
         lock (_lock)
         {
@@ -206,3 +211,24 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
             : (null, reply.CreateError());
     }
 }
+
+/// <summary>The successful response of one of several engines.</summary>
+/// <param name="Member">The engine.</param>
+/// <param name="Engine">What the engine reported about itself.</param>
+/// <param name="Json">The body.</param>
+internal sealed record EngineResult(EngineMember Member, EngineDetails Engine, JsonNode Json);
+
+/// <summary>The state of an engine for <c>docker info</c>.</summary>
+/// <param name="Address">The address from the options.</param>
+/// <param name="State">The state.</param>
+/// <param name="Problem">The last problem. Empty if there is none.</param>
+/// <param name="Details">What the engine reported about itself. Null if it has never responded.</param>
+/// <param name="Containers">The states of its containers, for example <c>running</c>.</param>
+/// <param name="Reserved">The resources that its containers reserve.</param>
+internal sealed record EngineStatus(
+    string Address,
+    EngineState State,
+    string Problem,
+    EngineDetails? Details,
+    IReadOnlyList<string> Containers,
+    (long NanoCpus, long MemoryBytes) Reserved);

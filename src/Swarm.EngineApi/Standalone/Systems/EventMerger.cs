@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Nodes;
 using System.Threading.Channels;
+using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
-using Swarm.EngineApi.Streams;
 
 namespace Swarm.EngineApi.Standalone.Systems;
 
@@ -13,19 +15,18 @@ internal static class EventMerger
     private const int MaxPendingEvents = 256;
 
     /// <summary>Handles <c>GET /events</c>.</summary>
-    public static async Task SendAsync(EngineRequest request)
+    public static async Task SendAsync(StandaloneCluster cluster, EngineRequest request)
     {
         (IReadOnlyList<string> names, _, string filters) = NodeFilter.Split(request.Http.Request.Query);
         long? since = UnixTime.Parse(request.Query("since"));
         long? until = UnixTime.Parse(request.Query("until"));
-        StandaloneCluster cluster = request.Cluster();
         using CancellationTokenSource stop = LongRequest.CreateStop(request.Http);
 
         // The streams are open before the response starts, so the client misses no later event.
         IEnumerable<EngineMember> members = names.Count > 0 ? cluster.GetReady(names) : cluster.Members;
         EngineStream[] streams = await Task.WhenAll(members.Select(async member =>
         {
-            var events = new EngineEvents(member.Engine, request.Version, filters, cluster.Time);
+            var events = new EngineEventReader(member.Engine, request.Version, filters, cluster.Time);
             bool isReady = member.Status.State == EngineState.Ready;
             return new EngineStream(member, events, isReady ? await events.OpenAsync(since, until, stop.Token) : null);
         }));
@@ -74,5 +75,31 @@ internal static class EventMerger
         }
     }
 
-    private sealed record EngineStream(EngineMember Member, EngineEvents Events, Stream? First);
+    private sealed record EngineStream(EngineMember Member, EngineEventReader Events, Stream? First);
+}
+
+/// <summary>Adds the engine to its events, as the first Swarm did.</summary>
+internal static class EventLine
+{
+    /// <summary>Changes an event.</summary>
+    /// <param name="line">The event as JSON text.</param>
+    /// <param name="engine">The engine that sent it.</param>
+    /// <returns>The event with a line end.</returns>
+    public static ReadOnlyMemory<byte> Change(ReadOnlySpan<byte> line, EngineDetails engine)
+    {
+        JsonNode message = JsonFields.Parse(line) ?? new JsonObject();
+        if (message.Get("Actor") is JsonObject actor)
+        {
+            if (actor["Attributes"] is not JsonObject attributes)
+            {
+                actor["Attributes"] = attributes = new JsonObject();
+            }
+
+            attributes["node.id"] = engine.Id;
+            attributes["node.ip"] = engine.IpAddress;
+            attributes["node.name"] = engine.Name;
+        }
+
+        return JsonFields.Write(message);
+    }
 }

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Serialization;
+using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Services.Specs;
+
+namespace Swarm.EngineApi.Tasks;
+
+/// <summary>A task, as clients read it.</summary>
+internal sealed record DockerTask : DockerObject
+{
+    [OmitEmpty]
+    public string Name { get; set; } = "";
+
+    public Dictionary<string, string>? Labels { get; set; }
+
+    public DockerTaskSpec Spec { get; set; } = new();
+
+    [JsonPropertyName("ServiceID")]
+    [OmitEmpty]
+    public string ServiceId { get; set; } = "";
+
+    [OmitEmpty]
+    public long Slot { get; set; }
+
+    [JsonPropertyName("NodeID")]
+    [OmitEmpty]
+    public string NodeId { get; set; } = "";
+
+    public DockerTaskStatus Status { get; set; } = new();
+
+    [OmitEmpty]
+    public string DesiredState { get; set; } = "";
+
+    [OmitEmpty]
+    public List<DockerNetworkAttachment>? NetworksAttachments { get; set; }
+
+    [OmitEmpty]
+    public List<DockerGenericResource>? GenericResources { get; set; }
+
+    /// <summary>Gets or sets the run of the job. Tasks of other services have none.</summary>
+    [OmitEmpty]
+    public DockerObjectVersion? JobIteration { get; set; }
+
+    /// <summary>Gets or sets the cluster volumes. Null if there are none, not an empty list.</summary>
+    public List<DockerVolumeAttachment>? Volumes { get; set; }
+}
+
+/// <summary>The status of a task.</summary>
+internal sealed record DockerTaskStatus
+{
+    public string Timestamp { get; set; } = "";
+
+    [OmitEmpty]
+    public string State { get; set; } = "";
+
+    [OmitEmpty]
+    public string Message { get; set; } = "";
+
+    [OmitEmpty]
+    public string Err { get; set; } = "";
+
+    [OmitEmpty]
+    public DockerContainerStatus? ContainerStatus { get; set; }
+
+    public DockerPortStatus PortStatus { get; set; } = new();
+}
+
+/// <summary>The container of a task.</summary>
+internal sealed record DockerContainerStatus
+{
+    [JsonPropertyName("ContainerID")]
+    public string ContainerId { get; set; } = "";
+
+    [JsonPropertyName("PID")]
+    public int Pid { get; set; }
+
+    public int ExitCode { get; set; }
+}
+
+/// <summary>The ports of a task on its node.</summary>
+internal sealed record DockerPortStatus
+{
+    [OmitEmpty]
+    public List<DockerPortConfig>? Ports { get; set; }
+}
+
+/// <summary>The cluster volume that was selected for a mount of a task.</summary>
+[OmitEmpty]
+internal sealed record DockerVolumeAttachment
+{
+    [JsonPropertyName("ID")]
+    public string Id { get; set; } = "";
+
+    public string Source { get; set; } = "";
+
+    public string Target { get; set; } = "";
+}
+
+/// <summary>The connection of a task to a network.</summary>
+internal sealed record DockerNetworkAttachment
+{
+    public DockerAttachedNetwork Network { get; set; } = new();
+
+    [OmitEmpty]
+    public List<string>? Addresses { get; set; }
+}
+
+/// <summary>A network, in the form that only tasks contain.</summary>
+internal sealed record DockerAttachedNetwork : DockerObject
+{
+    public DockerAttachedNetworkSpec Spec { get; set; } = new();
+
+    public DockerDriver DriverState { get; set; } = new();
+
+    [JsonPropertyName("IPAMOptions")]
+    [OmitEmpty]
+    public DockerAttachedIpam? IpamOptions { get; set; }
+}
+
+/// <summary>The desired state of a network, in the form that only tasks contain.</summary>
+internal sealed record DockerAttachedNetworkSpec
+{
+    [OmitEmpty]
+    public string Name { get; set; } = "";
+
+    public Dictionary<string, string>? Labels { get; set; }
+
+    [OmitEmpty]
+    public DockerDriver? DriverConfiguration { get; set; }
+
+    [JsonPropertyName("IPv6Enabled")]
+    [OmitEmpty]
+    public bool Ipv6Enabled { get; set; }
+
+    [OmitEmpty]
+    public bool Internal { get; set; }
+
+    [OmitEmpty]
+    public bool Attachable { get; set; }
+
+    [OmitEmpty]
+    public bool Ingress { get; set; }
+
+    [JsonPropertyName("IPAMOptions")]
+    [OmitEmpty]
+    public DockerAttachedIpam? IpamOptions { get; set; }
+
+    [OmitEmpty]
+    public DockerNetworkSource? ConfigFrom { get; set; }
+
+    [OmitEmpty]
+    public string Scope { get; set; } = "";
+}
+
+/// <summary>The addresses of a network, in the form that only tasks contain.</summary>
+internal sealed record DockerAttachedIpam
+{
+    public DockerDriver Driver { get; set; } = new();
+
+    [OmitEmpty]
+    public List<DockerAttachedSubnet>? Configs { get; set; }
+}
+
+/// <summary>A subnet of a network, in the form that only tasks contain.</summary>
+[OmitEmpty]
+internal sealed record DockerAttachedSubnet
+{
+    public string Subnet { get; set; } = "";
+
+    public string Range { get; set; } = "";
+
+    public string Gateway { get; set; } = "";
+}
