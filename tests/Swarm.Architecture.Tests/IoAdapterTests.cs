@@ -15,7 +15,7 @@ public sealed partial class IoAdapterTests
     [
         "[artifacts/obj/**.cs]",
         "[src/Swarm.{Dashboard,EngineApi,Hosting,Raft.Hosting,Rpc,Runtime.Docker,ServiceDiscovery,Yarp}/**.cs]",
-        "[src/Swarm.{Agent/Networks,Manager/Raft,Runtime/Processes}/**.cs]",
+        "[src/Swarm.{Agent/Networks,Manager/Consensus/Transport,Runtime/Processes}/**.cs]",
     ];
 
     private static readonly string[] AdapterFiles =

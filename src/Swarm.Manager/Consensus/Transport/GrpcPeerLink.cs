@@ -10,13 +10,13 @@ namespace Swarm.Raft.Grpc;
 /// So both kinds have separate queues and streams, and a large message with entries never delays a heartbeat. All methods except
 /// <see cref="Add"/> run in the mailbox of the transport.
 /// </summary>
-internal sealed class PeerLink : IAsyncDisposable
+internal sealed class GrpcPeerLink : IAsyncDisposable
 {
     private readonly RaftTransport _owner;
     private readonly PeerQueue _ordered;
     private readonly PeerQueue _unordered;
     private readonly CancellationTokenSource _stop = new();
-    private readonly PeerConnection _connection;
+    private readonly GrpcPeerConnection _connection;
     private readonly PeerCalls _calls;
     private readonly PeerHealth _health;
     private RaftPeerKind _kind;
@@ -27,11 +27,11 @@ internal sealed class PeerLink : IAsyncDisposable
     private DateTimeOffset _lastSign;
     private int _paused;
 
-    internal PeerLink(RaftTransport owner, RaftPeer peer, IRpcConnection connection)
+    internal GrpcPeerLink(RaftTransport owner, RaftPeer peer, IRpcConnection connection)
     {
         _owner = owner;
         _pause = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
-        _connection = new PeerConnection(owner, peer, connection, _stop.Token);
+        _connection = new GrpcPeerConnection(owner, peer, connection, _stop.Token);
         _calls = new PeerCalls(_connection, OnFailedAsync);
         _health = new PeerHealth(_connection);
         _kind = peer.Kind;

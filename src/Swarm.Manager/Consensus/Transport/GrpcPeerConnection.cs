@@ -10,7 +10,7 @@ namespace Swarm.Raft.Grpc;
 /// <param name="Peer">The other member.</param>
 /// <param name="Connection">The connection. The owner of this object disposes it.</param>
 /// <param name="Stop">Cancelled when the connection is no longer needed.</param>
-internal sealed record PeerConnection(RaftTransport Transport, RaftPeer Peer, IRpcConnection Connection, CancellationToken Stop)
+internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer, IRpcConnection Connection, CancellationToken Stop)
 {
     /// <summary>Makes the calls.</summary>
     public CallInvoker Invoker => Connection.Invoker;

@@ -20,7 +20,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     private readonly IRpcConnector _connector;
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
-    private readonly Dictionary<ulong, PeerLink> _links = [];
+    private readonly Dictionary<ulong, GrpcPeerLink> _links = [];
 
     // The removed members that still send messages, with the times of the first and of the last message.
     private readonly Dictionary<ulong, (DateTimeOffset First, DateTimeOffset Last)> _removed = [];
@@ -115,7 +115,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     {
         lock (_gate)
         {
-            foreach ((ulong id, PeerLink link) in _links.ToArray())
+            foreach ((ulong id, GrpcPeerLink link) in _links.ToArray())
             {
                 if (Peers.Find(id) is not { } peer || peer.Address != link.Peer.Address)
                 {
@@ -132,7 +132,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        PeerLink[] links;
+        GrpcPeerLink[] links;
         lock (_gate)
         {
             _stopped = true;
@@ -140,7 +140,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             _links.Clear();
         }
 
-        foreach (PeerLink link in links)
+        foreach (GrpcPeerLink link in links)
         {
             await Mailbox.RunAsync(() => link.DisposeAsync().AsTask());
         }
@@ -171,7 +171,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     /// <summary>Called for each batch of messages from a member. Thread-safe.</summary>
     internal void OnReceived(ulong from)
     {
-        PeerLink? link;
+        GrpcPeerLink? link;
         lock (_gate)
         {
             link = _links.GetValueOrDefault(from);
@@ -205,11 +205,11 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
-    private PeerLink? Link(ulong id)
+    private GrpcPeerLink? Link(ulong id)
     {
         lock (_gate)
         {
-            if (_links.TryGetValue(id, out PeerLink? link))
+            if (_links.TryGetValue(id, out GrpcPeerLink? link))
             {
                 return link;
             }
@@ -221,7 +221,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
             try
             {
-                link = new PeerLink(this, peer, _connector.Connect(peer.Address, SwarmRoleNames.Manager));
+                link = new GrpcPeerLink(this, peer, _connector.Connect(peer.Address, SwarmRoleNames.Manager));
             }
             catch (SwarmException)
             {
@@ -235,5 +235,5 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
-    private void Stop(PeerLink link) => Mailbox.Post(async () => await link.DisposeAsync());
+    private void Stop(GrpcPeerLink link) => Mailbox.Post(async () => await link.DisposeAsync());
 }

@@ -5,7 +5,7 @@ namespace Swarm.Raft.Grpc;
 
 /// <summary>Checks the health of one member, and reports it to the local member. Runs in the mailbox of the transport.</summary>
 /// <param name="peer">The connection to the member.</param>
-internal sealed class PeerHealth(PeerConnection peer)
+internal sealed class PeerHealth(GrpcPeerConnection peer)
 {
     private Task<bool?>? _request;
     private bool _isChecking;

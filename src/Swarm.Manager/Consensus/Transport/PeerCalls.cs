@@ -7,7 +7,7 @@ namespace Swarm.Raft.Grpc;
 /// <summary>Sends each message in a separate call, as SwarmKit does. Runs in the mailbox of the transport.</summary>
 /// <param name="peer">The connection to the member.</param>
 /// <param name="onFailed">Called after a call has failed that nothing awaits. The next call can start when it completes.</param>
-internal sealed class PeerCalls(PeerConnection peer, Func<PeerQueue, Exception, Task> onFailed)
+internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Exception, Task> onFailed)
 {
     private int _parallel;
     private TaskCompletionSource? _ended;

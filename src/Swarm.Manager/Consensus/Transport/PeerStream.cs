@@ -16,7 +16,7 @@ internal sealed class PeerStream
 
     /// <summary>Sends messages until there are new certificates.</summary>
     /// <exception cref="RpcException">The stream broke.</exception>
-    public static async Task SendAsync(PeerConnection peer, PeerQueue queue)
+    public static async Task SendAsync(GrpcPeerConnection peer, PeerQueue queue)
     {
         RaftTransportOptions options = peer.Transport.Options;
         int generation = peer.Connection.Generation;
