@@ -33,13 +33,13 @@ public sealed partial class RaftGroup
     private static ulong NextRandom() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));
 
     /// <summary>Removes all other members, and begins a new history. So the option has no effect at the next start.</summary>
-    private MemberRecord ForceNewGroup(string directory, MemberRecord record)
+    private DirectoryRecord ForceNewGroup(string directory, DirectoryRecord record)
     {
         ulong last = _disk!.LastIndex;
         _initial = _initial.ForceNewCluster(record.Id);
         _disk.Write(_initial.Entries.Span[^(int)(_initial.HardState.Commit - last)..], _initial.HardState);
         _disk.Sync();
-        var forced = new MemberRecord(record.Directory) { Id = record.Id, History = NextRandom() };
+        var forced = new DirectoryRecord(record.Directory) { Id = record.Id, History = NextRandom() };
         forced.Write(SystemBlockFileSystem.Instance, directory);
         return forced;
     }

@@ -88,7 +88,7 @@ public sealed partial class RaftGroup : IHostedService, IAsyncDisposable
             GroupLog.DataRemoved(_logger, Name, loss);
         }
 
-        MemberRecord? record = MemberRecord.Find(SystemBlockFileSystem.Instance, directory, found, _options.Id);
+        DirectoryRecord? record = DirectoryRecord.Find(SystemBlockFileSystem.Instance, directory, found, _options.Id);
         _initial = found.State;
         if (record is { Id: not 0 } && _options.ForceNewGroup == GetHistoryName(record.History))
         {

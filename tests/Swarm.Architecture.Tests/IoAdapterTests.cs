@@ -23,7 +23,7 @@ public sealed partial class IoAdapterTests
         "src/Swarm.Core/SystemIdGenerator.cs",
         "src/Swarm.Core/ThreadPoolMailbox.cs",
         "src/Swarm.Networking/Namespaces/NetworkNamespace.cs",
-        "src/Swarm.Raft/Driver/RaftWorkQueue.cs",
+        "src/Swarm.Raft/Node/RaftWorkQueue.cs",
         "src/Swarm.Raft/Storage/Encryption/SystemRandomBytes.cs",
         "src/Swarm.Rpc/Security/OperatingSystemCertificateIssuer.cs",
         "src/Swarm.Runtime/Processes/Native/Spawner.cs",

@@ -6,7 +6,7 @@ namespace Swarm.Raft;
 /// <summary>The information that a member gives to members that are starting, or that have no leader.</summary>
 /// <param name="ConfiguredId">The id in the options of the member. It stays the same if the directory is lost.</param>
 /// <param name="Record">The identity of its directory.</param>
-internal sealed record MemberReport(ulong ConfiguredId, MemberRecord Record)
+internal sealed record MemberReport(ulong ConfiguredId, DirectoryRecord Record)
 {
     /// <summary>Gets the leader that the member knows; 0 if there is none.</summary>
     internal ulong Leader { get; init; }
@@ -48,8 +48,8 @@ internal sealed record MemberReport(ulong ConfiguredId, MemberRecord Record)
     /// <exception cref="FormatException">The data is not a report of this version.</exception>
     internal static MemberReport Decode(ReadOnlyMemory<byte> data)
     {
-        var from = new MessageReader(data);
-        var report = new MemberReport(from.UInt64(), MemberRecord.Decode(from.Bytes()))
+        var from = new LittleEndianReader(data);
+        var report = new MemberReport(from.UInt64(), DirectoryRecord.Decode(from.Bytes()))
         {
             Leader = from.UInt64(),
             Applied = from.UInt64(),

@@ -29,13 +29,13 @@ internal sealed class MemberStart
     /// <param name="joins">True if this member waits for an invitation of an existing group.</param>
     /// <param name="record">The record in the directory; null if the directory is empty.</param>
     /// <param name="random">Makes random numbers.</param>
-    internal MemberStart(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, MemberRecord? record, Func<ulong> random)
+    internal MemberStart(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, DirectoryRecord? record, Func<ulong> random)
     {
         (_id, _joins, _random) = (id, joins, random);
         _configured = new SortedDictionary<ulong, string>(configured.ToDictionary());
         _address = _configured.GetValueOrDefault(id, "");
         _configured[id] = _address;
-        Record = record ?? new MemberRecord(NextNumber());
+        Record = record ?? new DirectoryRecord(NextNumber());
         if (_address.Length == 0)
         {
             StartAlone();
@@ -43,7 +43,7 @@ internal sealed class MemberStart
     }
 
     /// <summary>Gets the identity of the directory. Write it when <see cref="Version"/> changes.</summary>
-    internal MemberRecord Record { get; private set; }
+    internal DirectoryRecord Record { get; private set; }
 
     /// <summary>Gets the number of changes of <see cref="Record"/>.</summary>
     internal int Version { get; private set; }
@@ -170,7 +170,7 @@ internal sealed class MemberStart
 
     private void Follow(MemberReport member)
     {
-        MemberRecord other = member.Record;
+        DirectoryRecord other = member.Record;
         if (other.IsFirst(_id, Record.Directory))
         {
             // This member accepted the list, but did not see the start.
@@ -198,7 +198,7 @@ internal sealed class MemberStart
         bool isAccepted = true;
         foreach ((ulong id, string address) in _configured)
         {
-            MemberRecord? record = id == _id ? Record : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record : null;
+            DirectoryRecord? record = id == _id ? Record : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record : null;
             if (record is null)
             {
                 return;
@@ -218,7 +218,7 @@ internal sealed class MemberStart
         }
     }
 
-    private void Accept(MemberRecord proposed)
+    private void Accept(DirectoryRecord proposed)
     {
         if (proposed.IsFirst(_id, Record.Directory))
         {
@@ -226,7 +226,7 @@ internal sealed class MemberStart
         }
     }
 
-    private void Change(MemberRecord record) => (Record, Version) = (record, Version + 1);
+    private void Change(DirectoryRecord record) => (Record, Version) = (record, Version + 1);
 
     // Numbers with 52 bits have no collisions in practice, differ from all configured ids, and are exact in JSON.
     private ulong NextNumber() => (_random() >> 13) | MinNumber;

@@ -46,7 +46,7 @@ internal readonly record struct Hello(ConnectionKind Kind, string Group, ulong H
     /// <exception cref="FormatException">The data is not a hello of this version.</exception>
     internal static Hello Decode(ReadOnlyMemory<byte> data)
     {
-        var from = new MessageReader(data);
+        var from = new LittleEndianReader(data);
         if (from.UInt32() != Magic)
         {
             throw new FormatException("The other side is not a member of a Swarm.Raft group.");

@@ -105,7 +105,7 @@ public static class RaftMessageCodec
     /// exception is possible.</exception>
     public static RaftMessage Decode(ReadOnlyMemory<byte> data)
     {
-        var from = new MessageReader(data);
+        var from = new LittleEndianReader(data);
         if (from.Byte() is var version && version != Version)
         {
             throw new FormatException($"A Raft message has version {version}, but this program supports only version {Version}. " +
@@ -138,13 +138,13 @@ public static class RaftMessageCodec
         return message;
     }
 
-    private static SnapshotMetadata ReadSnapshot(ref MessageReader from, bool autoLeave)
+    private static SnapshotMetadata ReadSnapshot(ref LittleEndianReader from, bool autoLeave)
     {
         (ulong index, ulong term) = (from.UInt64(), from.UInt64());
         return new SnapshotMetadata(index, term, ConfState.FromSorted(from.Ids(), from.Ids(), from.Ids(), from.Ids(), autoLeave));
     }
 
-    private static LogEntry[] ReadEntries(ref MessageReader from)
+    private static LogEntry[] ReadEntries(ref LittleEndianReader from)
     {
         int count = from.Count(EntryBytes);
         LogEntry[] entries = count == 0 ? [] : new LogEntry[count];

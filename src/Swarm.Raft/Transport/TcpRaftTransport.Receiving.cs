@@ -72,7 +72,7 @@ public sealed partial class TcpRaftTransport
             from = $"A program at {address}";
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
             limit.CancelAfter(Options.Timeout);
-            using PeerConnection connection = await PeerConnection.AcceptAsync(Options, caller, limit.Token);
+            using TcpPeerConnection connection = await TcpPeerConnection.AcceptAsync(Options, caller, limit.Token);
             var hello = Hello.Decode(await connection.ReadAsync(Hello.MaxBytes, limit.Token));
             from = $"Member {hello.From} at {address}";
             string? rejection = GetRejection(hello);
@@ -184,7 +184,7 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private async Task ServeAsync(PeerConnection connection, Hello hello, CancellationToken stop)
+    private async Task ServeAsync(TcpPeerConnection connection, Hello hello, CancellationToken stop)
     {
         switch (hello.Kind)
         {
@@ -218,7 +218,7 @@ public sealed partial class TcpRaftTransport
 
         try
         {
-            using PeerConnection connection = await OpenAsync(id, ConnectionKind.Requests, stop);
+            using TcpPeerConnection connection = await OpenAsync(id, ConnectionKind.Requests, stop);
         }
         catch (IOException e) when (e.InnerException is SocketException { SocketErrorCode: SocketError.ConnectionRefused })
         {

@@ -44,7 +44,7 @@ public sealed partial class TcpRaftTransport
         try
         {
             var hello = new Hello(ConnectionKind.Reports, Options.Group, Options.History, Options.Id, 0, Options.AdvertisedAddress ?? "");
-            using PeerConnection connection = await PeerConnection.OpenAsync(Options, address, hello, limit.Token);
+            using TcpPeerConnection connection = await TcpPeerConnection.OpenAsync(Options, address, hello, limit.Token);
             connection.Write(request.Span);
             await connection.FlushAsync(limit.Token);
             return await connection.ReadAsync(Options.MaxMessageBytes, limit.Token);

@@ -4,7 +4,7 @@ namespace Swarm.Raft;
 /// <summary>Sends requests of the program to other members, for example to forward a proposal to the leader.</summary>
 public sealed partial class TcpRaftTransport
 {
-    private readonly Dictionary<ulong, Stack<PeerConnection>> _idleConnections = [];
+    private readonly Dictionary<ulong, Stack<TcpPeerConnection>> _idleConnections = [];
 
     /// <summary>
     /// Sends a request to another member, which responds with its <see cref="TcpRaftTransportOptions.OnRequest"/>. The request is sent at
@@ -45,7 +45,7 @@ public sealed partial class TcpRaftTransport
 
     private async Task<byte[]> RequestOnceAsync(ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
-        PeerConnection? connection = TakeIdleConnection(member) ?? await OpenAsync(member, ConnectionKind.Requests, stop);
+        TcpPeerConnection? connection = TakeIdleConnection(member) ?? await OpenAsync(member, ConnectionKind.Requests, stop);
         try
         {
             byte[] response = await ExchangeAsync(connection, member, request, stop);
@@ -62,7 +62,7 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private async Task<byte[]> ExchangeAsync(PeerConnection connection, ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
+    private async Task<byte[]> ExchangeAsync(TcpPeerConnection connection, ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         try
         {
@@ -77,7 +77,7 @@ public sealed partial class TcpRaftTransport
     }
 
     private async Task RespondAsync(
-        PeerConnection connection, Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? respond, CancellationToken stop)
+        TcpPeerConnection connection, Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? respond, CancellationToken stop)
     {
         while (respond is not null)
         {
@@ -87,11 +87,11 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private PeerConnection? TakeIdleConnection(ulong member)
+    private TcpPeerConnection? TakeIdleConnection(ulong member)
     {
         lock (_gate)
         {
-            while (_idleConnections.TryGetValue(member, out Stack<PeerConnection>? idle) && idle.TryPop(out PeerConnection? connection))
+            while (_idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle) && idle.TryPop(out TcpPeerConnection? connection))
             {
                 if (!connection.IsClosed)
                 {
@@ -105,7 +105,7 @@ public sealed partial class TcpRaftTransport
         return null;
     }
 
-    private bool TryKeep(ulong member, PeerConnection connection)
+    private bool TryKeep(ulong member, TcpPeerConnection connection)
     {
         lock (_gate)
         {
@@ -114,9 +114,9 @@ public sealed partial class TcpRaftTransport
                 return false;
             }
 
-            if (!_idleConnections.TryGetValue(member, out Stack<PeerConnection>? idle))
+            if (!_idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle))
             {
-                _idleConnections.Add(member, idle = new Stack<PeerConnection>());
+                _idleConnections.Add(member, idle = new Stack<TcpPeerConnection>());
             }
 
             idle.Push(connection);
@@ -128,7 +128,7 @@ public sealed partial class TcpRaftTransport
     {
         lock (_gate)
         {
-            foreach (PeerConnection connection in _idleConnections.Values.SelectMany(static idle => idle))
+            foreach (TcpPeerConnection connection in _idleConnections.Values.SelectMany(static idle => idle))
             {
                 connection.Dispose();
             }

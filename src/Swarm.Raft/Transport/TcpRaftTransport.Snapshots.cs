@@ -53,7 +53,7 @@ public sealed partial class TcpRaftTransport
     private async Task SendSnapshotAsync(RaftMessage message, Func<Stream?> open, CancellationTokenSource limit)
     {
         await using Stream content = open() ?? throw new IOException("a newer snapshot has replaced it");
-        using PeerConnection connection = await OpenAsync(message.To, ConnectionKind.Snapshot, limit.Token);
+        using TcpPeerConnection connection = await OpenAsync(message.To, ConnectionKind.Snapshot, limit.Token);
         connection.Write(message);
         byte[] chunk = new byte[ChunkBytes];
         int read;
@@ -70,7 +70,7 @@ public sealed partial class TcpRaftTransport
         _ = await connection.ReadAsync(0, limit.Token);
     }
 
-    private async Task ReceiveSnapshotAsync(PeerConnection connection, CancellationToken stop)
+    private async Task ReceiveSnapshotAsync(TcpPeerConnection connection, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(Options.Timeout);

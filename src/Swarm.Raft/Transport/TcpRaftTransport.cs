@@ -18,7 +18,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 {
     private readonly Func<RaftAddresses> _addresses;
     private readonly Lock _gate = new();
-    private readonly Dictionary<(ulong Id, bool Entries), PeerLink> _links = [];
+    private readonly Dictionary<(ulong Id, bool Entries), TcpPeerLink> _links = [];
     private readonly Dictionary<ulong, string> _reported = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -84,7 +84,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         {
             foreach ((ulong Id, bool Entries) key in _links.Keys.Where(k => addresses.IsRemoved(k.Id)).ToArray())
             {
-                _links.Remove(key, out PeerLink? link);
+                _links.Remove(key, out TcpPeerLink? link);
                 _reported.Remove(key.Id);
 
                 // The removed member may still need the waiting messages: they contain its own removal.
@@ -140,7 +140,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     /// <summary>Opens a connection to a member.</summary>
     /// <exception cref="IOException">The member cannot be reached, or rejected the connection. The message contains its
     /// address.</exception>
-    internal async Task<PeerConnection> OpenAsync(ulong id, ConnectionKind kind, CancellationToken stop)
+    internal async Task<TcpPeerConnection> OpenAsync(ulong id, ConnectionKind kind, CancellationToken stop)
     {
         string address = FindAddress(id) ?? throw new IOException($"the address of member {id} is unknown");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -148,7 +148,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         try
         {
             var hello = new Hello(kind, Options.Group, Options.History, Options.Id, id, Options.AdvertisedAddress ?? "");
-            return await PeerConnection.OpenAsync(Options, address, hello, limit.Token);
+            return await TcpPeerConnection.OpenAsync(Options, address, hello, limit.Token);
         }
         catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
         {
@@ -162,14 +162,14 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         error is IOException or SocketException or OperationCanceledException or AuthenticationException or FormatException
             or ObjectDisposedException;
 
-    private PeerLink? GetLink(ulong id, bool entries)
+    private TcpPeerLink? GetLink(ulong id, bool entries)
     {
         if (FindAddress(id) is null)
         {
             return null;
         }
 
-        PeerLink? link;
+        TcpPeerLink? link;
         lock (_gate)
         {
             if (_disposed)
@@ -182,7 +182,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
                 return link;
             }
 
-            link = new PeerLink(this, id);
+            link = new TcpPeerLink(this, id);
             _links.Add((id, entries), link);
         }
 

@@ -5,7 +5,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Raft.Grpc;
-using Swarm.Raft.Tests.Driver;
+using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 using Swarm.Simulation;
 using Swarm.Store;

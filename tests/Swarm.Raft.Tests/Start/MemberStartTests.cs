@@ -100,7 +100,7 @@ public sealed class MemberStartTests
     public void MemberThatAcceptedTheList_StartsWithIt_AlsoIfOnlyAMemberThatJoinedLaterResponds()
     {
         AskAll();
-        var joined = new MemberRecord(99) { History = _members[1].Record.History, Id = 99 };
+        var joined = new DirectoryRecord(99) { History = _members[1].Record.History, Id = 99 };
         MemberReport report = Report(1, 1) with { Record = joined, Members = [new ReportedMember(3, true, "c:1")] };
 
         _members[3].Receive("d:1", report, _members[3].Version);
@@ -208,7 +208,7 @@ public sealed class MemberStartTests
         var members = new ConfState([2, 3, 4, 5], votersOutgoing: [1, 2, 3, 4]);
         ReportedMember[] reported = [.. members.Members().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
         MemberReport Create(ulong address, ulong id) => MemberReport.Decode(
-            new MemberReport(address, new MemberRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode());
+            new MemberReport(address, new DirectoryRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode());
 
         Assert.Equal([1UL, 2UL], MemberReport.FindLostMajority(new Dictionary<string, MemberReport>
         {
@@ -220,7 +220,7 @@ public sealed class MemberStartTests
     public void MemberThatContinuesAlone_IsTheVoterWithTheLongestLog()
     {
         static MemberReport Create(ulong id, ulong applied, ulong term, ulong index, bool isVoter = true) => MemberReport.Decode(
-            new MemberReport(id, new MemberRecord(id) { Id = id })
+            new MemberReport(id, new DirectoryRecord(id) { Id = id })
             {
                 Applied = applied,
                 Last = (term, index),

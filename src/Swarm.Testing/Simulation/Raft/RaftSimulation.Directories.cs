@@ -67,7 +67,7 @@ public sealed partial class RaftSimulation
     private bool CanStart(SimulatedMember member, RaftRecovery found)
     {
         ulong id = member.ConfiguredId;
-        MemberRecord? record = MemberRecord.Find(member.Files, Directory, found, id);
+        DirectoryRecord? record = DirectoryRecord.Find(member.Files, Directory, found, id);
         bool isFirst = _configured.ContainsKey(id);
         IReadOnlyDictionary<ulong, string> configured = isFirst ? _configured : new Dictionary<ulong, string> { [id] = AddressOf(id) };
         member.Start = new MemberStart(id, configured, !isFirst, record, _random.NextUInt64);

@@ -4,7 +4,7 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Raft.Grpc.Wire;
-using Swarm.Raft.Tests.Driver;
+using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 
 namespace Swarm.Raft.Grpc.Tests;

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Raft.Tests.Driver;
+using Swarm.Raft.Tests.Node;
 using Swarm.Rpc;
 using Swarm.Security;
 using Swarm.Simulation;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft.Storage;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>A log on a simulated disk. A crash can delete all data that was not durable, or a part of it.</summary>
 internal sealed class SimulatedDiskStorage : IMemberStorage

@@ -2,7 +2,7 @@
 using System.Text;
 using Microsoft.Extensions.Time.Testing;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>A running member of a group. The test plays the role of the other members, and decides when its work queues run.</summary>
 internal sealed class SingleMember : IRaftTransport

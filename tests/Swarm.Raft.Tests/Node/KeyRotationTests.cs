@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft.Storage;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>Tests key rotation in members that work and sometimes crash.</summary>
 public sealed class KeyRotationTests

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>A state machine with a constant size: each entry replaces the oldest one. A snapshot contains the complete state.</summary>
 internal sealed class SoakMachine(int places) : IRaftStateMachine

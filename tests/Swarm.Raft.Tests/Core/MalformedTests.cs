@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Tests.Node;
+namespace Swarm.Raft.Tests.Core;
 
 /// <summary>Tests that a malformed message only leads to the documented exception.</summary>
 public sealed class MalformedTests

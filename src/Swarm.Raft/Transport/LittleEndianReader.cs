@@ -7,7 +7,7 @@ namespace Swarm.Raft;
 /// Reads little-endian numbers and bytes from data that another process sent. Each error is a <see cref="FormatException"/>. A count is
 /// checked against the remaining data before anything is allocated.
 /// </summary>
-internal ref struct MessageReader(ReadOnlyMemory<byte> data)
+internal ref struct LittleEndianReader(ReadOnlyMemory<byte> data)
 {
     private int _at;
 

@@ -10,7 +10,7 @@ namespace Swarm.Raft;
 /// never mistaken for its predecessor.
 /// </summary>
 /// <param name="Directory">A random number, made when the directory was empty.</param>
-internal sealed record MemberRecord(ulong Directory)
+internal sealed record DirectoryRecord(ulong Directory)
 {
     private const string FileName = "member";
     private const uint Magic = 0x4d424d52; // "RMBM"
@@ -47,12 +47,12 @@ internal sealed record MemberRecord(ulong Directory)
     /// <param name="found">The content of the log.</param>
     /// <param name="configuredId">The id in the options of the member.</param>
     /// <exception cref="LogCorruptedException">The record is damaged.</exception>
-    internal static MemberRecord? Find(IBlockFileSystem files, string directory, RaftRecovery found, ulong configuredId)
+    internal static DirectoryRecord? Find(IBlockFileSystem files, string directory, RaftRecovery found, ulong configuredId)
     {
         if (Read(files, directory) is not { } record)
         {
             // Earlier versions wrote no record.
-            return found.IsNew ? null : new MemberRecord(0) { Id = configuredId };
+            return found.IsNew ? null : new DirectoryRecord(0) { Id = configuredId };
         }
 
         // The log was written before the member started. So an empty log was lost, and the member may have voted.
@@ -85,7 +85,7 @@ internal sealed record MemberRecord(ulong Directory)
         return initial;
     }
 
-    private static MemberRecord? Read(IBlockFileSystem files, string directory)
+    private static DirectoryRecord? Read(IBlockFileSystem files, string directory)
     {
         string path = Path.Combine(directory, FileName);
         if (!files.Exists(path))
@@ -98,7 +98,7 @@ internal sealed record MemberRecord(ulong Directory)
         int read = file.ReadAt(0, content);
         try
         {
-            var from = new MessageReader(content.AsMemory(0, read));
+            var from = new LittleEndianReader(content.AsMemory(0, read));
             ReadOnlyMemory<byte> encoded = from.Bytes();
             uint sum = from.UInt32();
             from.End();
@@ -155,15 +155,15 @@ internal sealed record MemberRecord(ulong Directory)
     }
 
     /// <exception cref="FormatException">The data is not a record of this version.</exception>
-    internal static MemberRecord Decode(ReadOnlyMemory<byte> data)
+    internal static DirectoryRecord Decode(ReadOnlyMemory<byte> data)
     {
-        var from = new MessageReader(data);
+        var from = new LittleEndianReader(data);
         if (from.UInt32() != Magic || from.Byte() != Version)
         {
             throw new FormatException("it was written by another version of this program");
         }
 
-        var record = new MemberRecord(from.UInt64()) { History = from.UInt64(), Id = from.UInt64(), KnowsGroup = from.Byte() != 0 };
+        var record = new DirectoryRecord(from.UInt64()) { History = from.UInt64(), Id = from.UInt64(), KnowsGroup = from.Byte() != 0 };
         var first = ImmutableSortedDictionary.CreateBuilder<ulong, FirstMember>();
         for (int i = from.Count(20); i > 0; i--)
         {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>Tests reads whose index is known, but is not applied in time.</summary>
 public sealed class WaitingReadTests

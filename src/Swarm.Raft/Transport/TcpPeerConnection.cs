@@ -11,7 +11,7 @@ namespace Swarm.Raft;
 /// A connection between two members. Each frame has a length (4 bytes, little-endian) and this number of bytes. The first frame is a
 /// <see cref="Hello"/>. The other member responds with an empty frame, or with the reason why it rejects the connection. Not thread-safe.
 /// </summary>
-internal sealed class PeerConnection : IDisposable
+internal sealed class TcpPeerConnection : IDisposable
 {
     private const int FirstReadBytes = 64 * 1024;
     private const int MaxKeptBytes = 4 * 1024 * 1024;
@@ -21,7 +21,7 @@ internal sealed class PeerConnection : IDisposable
     private readonly byte[] _length = new byte[4];
     private ArrayBufferWriter<byte> _output = new();
 
-    private PeerConnection(Socket socket, Stream stream) => (_socket, _stream, _input) = (socket, stream, new BufferedStream(stream, FirstReadBytes));
+    private TcpPeerConnection(Socket socket, Stream stream) => (_socket, _stream, _input) = (socket, stream, new BufferedStream(stream, FirstReadBytes));
 
     /// <summary>Gets the number of bytes that wait for <see cref="FlushAsync"/>.</summary>
     internal int Waiting => _output.WrittenCount;
@@ -31,7 +31,7 @@ internal sealed class PeerConnection : IDisposable
 
     /// <summary>Connects to another member and identifies this member.</summary>
     /// <exception cref="IOException">The other member rejected the connection. Other errors of sockets and TLS are possible.</exception>
-    internal static async Task<PeerConnection> OpenAsync(TcpRaftTransportOptions options, string address, Hello hello, CancellationToken stop)
+    internal static async Task<TcpPeerConnection> OpenAsync(TcpRaftTransportOptions options, string address, Hello hello, CancellationToken stop)
     {
         EndPoint to = MemberAddress.Parse(address);
         var socket = to is IPEndPoint
@@ -43,7 +43,7 @@ internal sealed class PeerConnection : IDisposable
             await socket.ConnectAsync(to, stop);
             Stream stream = new NetworkStream(socket, ownsSocket: true);
             stream = options.Certificate is { } own ? await PeerTls.ConnectAsync(stream, own, options.Authority!, stop) : stream;
-            var connection = new PeerConnection(socket, stream);
+            var connection = new TcpPeerConnection(socket, stream);
             connection.Write(hello.Encode());
             await connection.FlushAsync(stop);
             byte[] response = await connection.ReadAsync(Hello.MaxBytes, stop);
@@ -57,11 +57,11 @@ internal sealed class PeerConnection : IDisposable
     }
 
     /// <summary>Accepts a connection. The caller reads the hello and responds to it.</summary>
-    internal static async Task<PeerConnection> AcceptAsync(TcpRaftTransportOptions options, Socket socket, CancellationToken stop)
+    internal static async Task<TcpPeerConnection> AcceptAsync(TcpRaftTransportOptions options, Socket socket, CancellationToken stop)
     {
         Configure(socket, options.Timeout);
         Stream stream = new NetworkStream(socket, ownsSocket: true);
-        return new PeerConnection(
+        return new TcpPeerConnection(
             socket, options.Certificate is { } own ? await PeerTls.AcceptAsync(stream, own, options.Authority!, stop) : stream);
     }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>Tests a running member. Seeds decide the order in which its work queues run.</summary>
 public sealed class RaftNodeTests

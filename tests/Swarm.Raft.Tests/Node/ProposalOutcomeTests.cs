@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>Tests the result of a proposal if the member loses its entry.</summary>
 public sealed class ProposalOutcomeTests

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Time.Testing;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>
 /// Runs all work queues of all members in one thread. Each step runs one piece of work or delivers one message. A seed selects it. The time

@@ -7,7 +7,7 @@ namespace Swarm.Raft;
 /// Sends messages to one member, with a limited queue and one connection at a time. Messages that cannot be sent are dropped and reported
 /// to the node, which sends the important ones again.
 /// </summary>
-internal sealed class PeerLink(TcpRaftTransport owner, ulong id)
+internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
 {
     private const int BatchBytes = 256 * 1024;
     private readonly Channel<RaftMessage> _queue =
@@ -33,7 +33,7 @@ internal sealed class PeerLink(TcpRaftTransport owner, ulong id)
             bool isOpen = false;
             try
             {
-                using PeerConnection connection = await owner.OpenAsync(id, ConnectionKind.Messages, stop);
+                using TcpPeerConnection connection = await owner.OpenAsync(id, ConnectionKind.Messages, stop);
                 isOpen = true;
                 _failed = false;
                 failures = 0;
@@ -60,7 +60,7 @@ internal sealed class PeerLink(TcpRaftTransport owner, ulong id)
         }
     }
 
-    private async Task SendAllAsync(PeerConnection connection, CancellationToken stop)
+    private async Task SendAllAsync(TcpPeerConnection connection, CancellationToken stop)
     {
         while (await _queue.Reader.WaitToReadAsync(stop))
         {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>A state machine that stores all entries in a list. The result of an entry is its position.</summary>
 internal sealed class ListMachine : IRaftStateMachine, IRaftObserver

@@ -2,7 +2,7 @@
 using System.Globalization;
 using System.Text;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>
 /// Tests random histories of a complete group with crashes, broken connections, lost messages, snapshots and membership changes. Clients

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Tests.Node;
+namespace Swarm.Raft.Tests.Core;
 
 /// <summary>Tests when a member starts an election.</summary>
 public sealed class ElectionTimerTests

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>A disk in memory. Written data is durable immediately. A test can make it fail.</summary>
 internal sealed class MemoryStorage : IRaftStorage, IMemberStorage

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using Swarm.Raft.Storage;
 
-namespace Swarm.Raft.Tests.Driver;
+namespace Swarm.Raft.Tests.Node;
 
 /// <summary>
 /// Writes entries of 1 MiB to a real disk, encrypted and with the default options. So a snapshot is due after every 64 entries. A snapshot
