@@ -286,7 +286,7 @@ internal sealed partial class RaftMachine
         member.CommitSent = Math.Max(member.CommitSent, Math.Min(commit, previous + (ulong)entries.Length));
         if (!entries.IsEmpty || member.State == ProgressState.Probe)
         {
-            member.Sent(previous + (ulong)entries.Length, BytesOf(entries.Span));
+            member.Sent(previous + (ulong)entries.Length, LogEntry.SizeOf(entries.Span));
         }
 
         return !entries.IsEmpty;
@@ -332,16 +332,5 @@ internal sealed partial class RaftMachine
                 });
             }
         }
-    }
-
-    private static long BytesOf(ReadOnlySpan<LogEntry> entries)
-    {
-        long bytes = 0;
-        foreach (LogEntry entry in entries)
-        {
-            bytes += entry.Size;
-        }
-
-        return bytes;
     }
 }

@@ -37,6 +37,17 @@ public readonly struct LogEntry
     // Field tags, two varints of up to ten bytes, the type and the length.
     internal const int Overhead = 32;
 
+    internal static long SizeOf(ReadOnlySpan<LogEntry> entries)
+    {
+        long bytes = 0;
+        foreach (ref readonly LogEntry entry in entries)
+        {
+            bytes += entry.Size;
+        }
+
+        return bytes;
+    }
+
     /// <inheritdoc/>
     public override string ToString() => $"{Term}/{Index} {Type} {Data.Length} B";
 }

@@ -36,8 +36,6 @@ internal sealed class AwaitedProposal(ReadOnlyMemory<byte> data, EntryType type)
     internal override void Applied(object? result) => _done.TrySetResult(result);
 
     internal override void Rejected(RaftErrorCode code, ulong leader) => _done.TrySetException(new RaftException(code, leader));
-
-    internal void Cancel(CancellationToken cancellationToken) => _done.TrySetCanceled(cancellationToken);
 }
 
 /// <summary>A proposal whose caller sees the applied entry. Only a failure is reported to this caller.</summary>

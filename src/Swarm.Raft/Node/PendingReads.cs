@@ -19,8 +19,6 @@ internal sealed class PendingReads(int retryTicks, int giveUpTicks, ulong firstI
     private readonly List<ulong> _due = [];
     private ulong _lastId = firstId;
 
-    internal bool IsEmpty => _requested.Count == 0;
-
     /// <summary>Sends a request for some reads.</summary>
     internal void Request(RawNode node, List<TaskCompletionSource> reads) => Request(node, new Batch(reads));
 

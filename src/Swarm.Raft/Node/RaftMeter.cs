@@ -31,7 +31,7 @@ internal static class RaftMeter
         "swarm.raft.applied", static () => Read(static n => (long)n.AppliedIndex), "{entry}", "Index of the last applied entry");
 
     public static ObservableGauge<long> Waiting { get; } = Meter.CreateObservableGauge(
-        "swarm.raft.requests.waiting", static () => Read(static n => n.WaitingRequests), "{request}", "Proposals and reads in progress");
+        "swarm.raft.requests.waiting", static () => Read(static n => n.Inbox.Waiting), "{request}", "Proposals and reads in progress");
 
     public static ObservableGauge<long> DiskSize { get; } = Meter.CreateObservableGauge(
         "swarm.raft.disk.size", static () => Read(static n => n.BytesOnDisk), "By", "Size of the log and the snapshots at the last write");

@@ -1,4 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.Metrics;
+using System.Globalization;
+
 namespace Swarm.Raft;
 
 /// <summary>
@@ -6,26 +9,18 @@ namespace Swarm.Raft;
 /// program. It writes, sends and applies at the same time. Everything that arrives during a write is combined into the next write, with one
 /// flush. Thread-safe.
 /// </summary>
-public sealed partial class RaftNode : IAsyncDisposable
+/// <remarks>
+/// All inputs go to the <c>RaftInbox</c>. The <c>DecideQueue</c> passes them to the core. The <c>WriteQueue</c> makes the results durable, and
+/// the <c>ApplyQueue</c> passes committed entries to the program. The <c>SnapshotSchedule</c> decides when a snapshot is taken.
+/// </remarks>
+public sealed class RaftNode : IAsyncDisposable
 {
     private const int StoreChecks = 20;
-    private readonly RaftNodeOptions _options;
-    private readonly RawNode _node;
+    private readonly RawNode _core;
     private readonly IRaftStorage _storage;
-    private readonly IRaftStateMachine _machine;
     private readonly IRaftTransport _transport;
-    private readonly IRaftObserver? _observer;
-    private readonly RaftWorkQueues _workQueues;
-    private readonly TimeProvider _time;
+    private readonly SnapshotMetadata _start;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly RaftInitialState _initial;
-    private ITimer? _timer;
-    private Exception? _failure;
-    private ulong _leader;
-    private ulong _term;
-    private ulong _leadingTerm;
-    private ulong _committed;
-    private int _stopped;
 
     /// <summary>Creates a member. Call <see cref="Start"/> to start it.</summary>
     /// <param name="options">The options. Do not change them after this call.</param>
@@ -53,72 +48,84 @@ public sealed partial class RaftNode : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(machine);
         ArgumentNullException.ThrowIfNull(transport);
         options.Validate();
-        _options = options;
-        _initial = initial;
-        _storage = storage;
-        _machine = machine;
-        _transport = transport;
-        _observer = observer;
-        _time = time ?? TimeProvider.System;
-        _node = new RawNode(options.Core, initial);
-
-        // After a restart, this member can still receive responses to earlier reads. New ids prevent that such a response completes a new
-        // read.
-        ulong firstRead = new SplitMix(options.Core.Seed ^ (ulong)_time.GetUtcNow().Ticks ^ (_node.Term << 48)).NextUInt64();
-        _reads = new PendingReads(2 * options.Core.HeartbeatTicks, 2 * options.Core.ElectionTicks, firstRead, Reject);
-        _members = initial.Snapshot.Configuration;
-        _appliedIndex = _snapshotIndex = initial.Snapshot.Index;
-        _appliedTerm = initial.Snapshot.Term;
-        (_term, _committed) = (_node.Term, _node.Committed);
-        _tickInterval = options.TickInterval;
-        (_snapshotEntries, _keepEntries) = (options.SnapshotEntries, options.KeepEntries);
-        _workQueues = workQueues ?? RaftWorkQueues.OfThreads(options.Core.Id);
+        (Options, Time) = (options, time ?? TimeProvider.System);
+        (_storage, _transport, _start) = (storage, transport, initial.Snapshot);
+        _core = new RawNode(options.Core, initial);
+        Inbox = new RaftInbox(this);
+        Deciding = new DecideQueue(this, _core);
+        Writing = new WriteQueue(this, _core, storage);
+        Applying = new ApplyQueue(this, _core, storage, machine, observer, _start);
+        Snapshots = new SnapshotSchedule(this, _core, storage, machine, _start.Index);
+        WorkQueues = workQueues ?? RaftWorkQueues.OfThreads(options.Core.Id);
     }
 
     /// <summary>Gets the id of this member.</summary>
-    public ulong Id => _options.Core.Id;
+    public ulong Id => Options.Core.Id;
 
     /// <summary>
     /// Gets the id of the leader; 0 if no leader is known. Also 0 after the member has stopped, because its information may be old.
     /// </summary>
-    public ulong Leader => IsStopped ? 0 : Volatile.Read(ref _leader);
+    public ulong Leader => Inbox.IsClosed ? 0 : Deciding.Leader;
 
     /// <summary>Gets the current term.</summary>
-    public ulong Term => Volatile.Read(ref _term);
+    public ulong Term => Deciding.Term;
 
     /// <summary>Gets the index of the last entry that was applied to the state.</summary>
-    public ulong AppliedIndex => Volatile.Read(ref _appliedIndex);
+    public ulong AppliedIndex => Applying.AppliedIndex;
 
     /// <summary>Gets the members after the last applied entry.</summary>
-    public ConfState Members => Volatile.Read(ref _members);
+    public ConfState Members => Applying.Members;
 
     /// <summary>Gets the term in which this member leads with complete state; 0 if it does not lead.</summary>
-    public ulong LeadingTerm => Volatile.Read(ref _leadingTerm);
+    public ulong LeadingTerm => Applying.LeadingTerm;
 
     /// <summary>
     /// Gets the minimum time without a message from the leader after which other members start an election. It changes with the tick
     /// interval.
     /// </summary>
-    public TimeSpan ElectionTimeout => _options.Core.ElectionTicks * _tickInterval;
+    public TimeSpan ElectionTimeout => Options.Core.ElectionTicks * Deciding.TickInterval;
+
+    internal RaftNodeOptions Options { get; }
+
+    internal TimeProvider Time { get; }
+
+    internal RaftWorkQueues WorkQueues { get; }
+
+    internal RaftInbox Inbox { get; }
+
+    internal DecideQueue Deciding { get; }
+
+    internal WriteQueue Writing { get; }
+
+    internal ApplyQueue Applying { get; }
+
+    internal SnapshotSchedule Snapshots { get; }
+
+    internal CancellationToken Stopping => _stopping.Token;
+
+    internal long? BytesOnDisk => _storage.BytesOnDisk;
+
+    /// <summary>The labels of all metrics of this member.</summary>
+    internal KeyValuePair<string, object?>[] Labels => field ??=
+        [new("swarm.raft.group", Options.Group), new("swarm.raft.member", Id.ToString(CultureInfo.InvariantCulture))];
 
     /// <summary>Starts the member.</summary>
     /// <exception cref="InvalidOperationException">The member was already started.</exception>
     public void Start()
     {
-        if (_timer is not null)
+        if (Deciding.IsStarted)
         {
             throw new InvalidOperationException("The member was already started. Create a new member for each start.");
         }
 
-        if (_initial.Snapshot.Index > 0)
+        if (_start.Index > 0)
         {
-            PostApply(new ApplyWork { Restore = _initial.Snapshot });
+            Applying.Post(new ApplyWork { Restore = _start });
         }
 
         RaftMeter.Add(this);
-        _tickFrom = _time.GetTimestamp();
-        _timer = _time.CreateTimer(static node => ((RaftNode)node!).PostPump(), this, _tickInterval, _tickInterval);
-        PostPump();
+        Deciding.StartTimer();
+        Inbox.Open();
     }
 
     /// <summary>Proposes a new entry. Only the leader accepts proposals.</summary>
@@ -179,7 +186,7 @@ public sealed partial class RaftNode : IAsyncDisposable
             _ = MembershipChange.Of(new LogEntry(term, index, data, type));
         }
 
-        Enqueue(new ReportedProposal(data, type, rejected) { OnlyTerm = term, OnlyIndex = index });
+        Inbox.Add(new ReportedProposal(data, type, rejected) { OnlyTerm = term, OnlyIndex = index });
     }
 
     /// <summary>
@@ -195,7 +202,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     public Task ReadBarrierAsync(CancellationToken cancellationToken = default)
     {
         var read = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        EnqueueRead(read);
+        Inbox.AddRead(read);
         return cancellationToken.CanBeCanceled ? read.Task.WaitAsync(cancellationToken) : read.Task;
     }
 
@@ -204,16 +211,16 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// <see cref="RaftNodeOptions.MaxReceived"/>.
     /// </summary>
     /// <param name="message">A message of any type except MsgSnap. For MsgSnap, use <see cref="BeginSnapshot"/>.</param>
-    public void Receive(in RaftMessage message) => Enqueue(message);
+    public void Receive(in RaftMessage message) => Inbox.Add(message);
 
     /// <summary>Reports that the transport could not send a message to a member.</summary>
     /// <param name="id">The id of that member.</param>
-    public void ReportUnreachable(ulong id) => Call(() => _node.ReportUnreachable(id));
+    public void ReportUnreachable(ulong id) => Inbox.Call(() => _core.ReportUnreachable(id));
 
     /// <summary>Reports that the transfer of a snapshot ended. The transport must call this once for each snapshot.</summary>
     /// <param name="id">The id of the member that should receive the snapshot.</param>
     /// <param name="arrived">True if the member has received the complete snapshot.</param>
-    public void ReportSnapshot(ulong id, bool arrived) => Call(() => _node.ReportSnapshot(id, arrived));
+    public void ReportSnapshot(ulong id, bool arrived) => Inbox.Call(() => _core.ReportSnapshot(id, arrived));
 
     /// <summary>
     /// Reports whether the process of a member is healthy. <see cref="RaftOptions.MaxPreVoteRounds"/> uses this information. Call it only
@@ -222,28 +229,28 @@ public sealed partial class RaftNode : IAsyncDisposable
     /// </summary>
     /// <param name="id">The id of the member.</param>
     /// <param name="healthy">True if the process is healthy.</param>
-    public void ReportHealthy(ulong id, bool healthy) => Call(() => _node.ReportHealthy(id, healthy));
+    public void ReportHealthy(ulong id, bool healthy) => Inbox.Call(() => _core.ReportHealthy(id, healthy));
 
     /// <summary>Reports that the connection to the leader was reset, and that the process of the leader does not respond.</summary>
     /// <param name="leader">The id of that leader.</param>
-    public void ReportLeaderLost(ulong leader) => Call(() => _node.ReportLeaderLost(leader));
+    public void ReportLeaderLost(ulong leader) => Inbox.Call(() => _core.ReportLeaderLost(leader));
 
     /// <summary>
     /// Ends the leadership of this member without a chosen successor. Has no effect if this member does not lead in the given term.
     /// </summary>
     /// <param name="term">The term.</param>
-    public void StepDown(ulong term) => Call(() => _node.StepDown(term));
+    public void StepDown(ulong term) => Inbox.Call(() => _core.StepDown(term));
 
     /// <summary>Requests a leadership transfer to another voter.</summary>
     /// <param name="id">The id of the voter.</param>
-    public void TransferLeadership(ulong id) => Call(() => _node.TransferLeadership(id));
+    public void TransferLeadership(ulong id) => Inbox.Call(() => _core.TransferLeadership(id));
 
     /// <summary>
     /// Starts an election now, without waiting for the election timeout. After a restart, the member first applies the membership changes
     /// that it knows to be committed. With lease reads, this has no effect while a leader can depend on this member's vote. See
     /// <see cref="RawNode.Campaign"/>.
     /// </summary>
-    public void Campaign() => Call(() => _campaignRequested = true);
+    public void Campaign() => Inbox.Call(Deciding.RequestCampaign);
 
     /// <summary>
     /// Changes the tick interval. This is not possible with <see cref="ReadMode.Lease"/>: the leader measures its lease in its own ticks,
@@ -256,22 +263,71 @@ public sealed partial class RaftNode : IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(interval, TimeSpan.FromMilliseconds(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(interval, TimeSpan.FromMinutes(1));
-        if (_options.Core.ReadMode == ReadMode.Lease && interval != _options.TickInterval)
+        if (Options.Core.ReadMode == ReadMode.Lease && interval != Options.TickInterval)
         {
             throw new InvalidOperationException(
-                $"With lease reads, all members must always use the same tick interval. It is {_options.TickInterval} and cannot be " +
+                $"With lease reads, all members must always use the same tick interval. It is {Options.TickInterval} and cannot be " +
                 $"changed to {interval}.");
         }
 
-        Call(() =>
+        Inbox.Call(() => Deciding.SetTickInterval(interval));
+    }
+
+    /// <summary>Starts to receive a snapshot from the leader. The content is written to a separate file.</summary>
+    /// <param name="message">The message, of type MsgSnap.</param>
+    /// <returns>The object that receives the content. Several snapshots can be received at the same time.</returns>
+    /// <exception cref="ArgumentException">The message has another type.</exception>
+    /// <exception cref="RaftException">The member has stopped.</exception>
+    /// <exception cref="IOException">The disk failed.</exception>
+    public RaftIncomingSnapshot BeginSnapshot(in RaftMessage message)
+    {
+        if (message is not { Type: MessageType.MsgSnap, Snapshot: { } snapshot })
         {
-            if (interval != _tickInterval)
-            {
-                _tickInterval = interval;
-                _tickFrom = _time.GetTimestamp();
-                _timer!.Change(interval, interval);
-            }
-        });
+            throw new ArgumentException("the message contains no snapshot.", nameof(message));
+        }
+
+        // A snapshot that this member no longer needs also gets a response. So the leader learns which entries this member has.
+        if (Inbox.IsClosed)
+        {
+            throw new RaftException(RaftErrorCode.Stopped);
+        }
+
+        try
+        {
+            return new RaftIncomingSnapshot(this, message, snapshot.Index > Deciding.Committed ? _storage.CreateSnapshot(snapshot) : null);
+        }
+        catch (IOException e)
+        {
+            // Stop here: a member that only receives snapshots, such as a learner far behind, does not use its disk elsewhere.
+            Stop(e);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Requests a snapshot of this member's state, even if none is due. Use it for a key rotation, or before a stop. Returns immediately.
+    /// Thread-safe.
+    /// </summary>
+    public void TakeSnapshot()
+    {
+        if (!Inbox.IsClosed)
+        {
+            Snapshots.Request();
+        }
+    }
+
+    /// <summary>
+    /// Changes when a snapshot is due, and how many entries before it are kept. The limits in bytes do not change
+    /// (<see cref="RaftNodeOptions.SnapshotBytes"/>, <see cref="RaftNodeOptions.KeepBytes"/>). The new values are used from the next
+    /// applied entry on. Thread-safe.
+    /// </summary>
+    /// <param name="entries">Replaces <see cref="RaftNodeOptions.SnapshotEntries"/>: at least 1.</param>
+    /// <param name="keepEntries">Replaces <see cref="RaftNodeOptions.KeepEntries"/>: 0 or more.</param>
+    public void SetSnapshots(long entries, long keepEntries)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(entries, 1);
+        ArgumentOutOfRangeException.ThrowIfNegative(keepEntries);
+        Snapshots.SetLimits(entries, keepEntries);
     }
 
     /// <summary>Gets the complete status of the member at one moment.</summary>
@@ -281,7 +337,7 @@ public sealed partial class RaftNode : IAsyncDisposable
     {
         var done = new TaskCompletionSource<RaftStatus>(TaskCreationOptions.RunContinuationsAsynchronously);
         void Reject() => done.TrySetException(new RaftException(RaftErrorCode.Stopped));
-        if (!Call(() => done.TrySetResult(_node.Status), Reject))
+        if (!Inbox.Call(() => done.TrySetResult(_core.Status), Reject))
         {
             Reject();
         }
@@ -309,7 +365,7 @@ public sealed partial class RaftNode : IAsyncDisposable
                 return true;
             }
 
-            await Task.Delay(ElectionTimeout / StoreChecks, _time);
+            await Task.Delay(ElectionTimeout / StoreChecks, Time);
         }
 
         return false;
@@ -322,14 +378,55 @@ public sealed partial class RaftNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Stop(null);
-        await _workQueues.DisposeAsync();
-        RejectRemaining();
+        await WorkQueues.DisposeAsync();
+        Applying.RejectRemaining();
         _stopping.Dispose();
+    }
+
+    /// <summary>Stops the member. <paramref name="failure"/> is null if the owner of the member stopped it.</summary>
+    internal void Stop(Exception? failure)
+    {
+        if (Inbox.TryClose(failure))
+        {
+            RaftMeter.Remove(this);
+            Deciding.StopTimer();
+            _stopping.Cancel();
+            Inbox.Wake();
+            WorkQueues.Applying.Post(Applying.Stop);
+        }
+    }
+
+    internal void RecordTime(Histogram<double> histogram, long started) => histogram.Record(Time.GetElapsedTime(started).TotalSeconds, Labels);
+
+    /// <summary>Passes messages to the transport. The decide queue and the write queue call this method.</summary>
+    internal void Send(ReadOnlySpan<RaftMessage> messages)
+    {
+        int from = 0;
+        for (int i = 0; i < messages.Length; i++)
+        {
+            if (messages[i].Type == MessageType.MsgSnap)
+            {
+                SendRun(messages[from..i]);
+                from = i + 1;
+                SnapshotMetadata snapshot = messages[i].Snapshot!;
+                _transport.SendSnapshot(messages[i], () => _storage.OpenSnapshot(snapshot));
+            }
+        }
+
+        SendRun(messages[from..]);
+    }
+
+    private void SendRun(ReadOnlySpan<RaftMessage> messages)
+    {
+        if (!messages.IsEmpty)
+        {
+            _transport.Send(messages);
+        }
     }
 
     private Task<object?> Await(AwaitedProposal proposal, CancellationToken cancellationToken)
     {
-        Enqueue(proposal);
+        Inbox.Add(proposal);
         return cancellationToken.CanBeCanceled ? proposal.Done.WaitAsync(cancellationToken) : proposal.Done;
     }
 }

@@ -1,19 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+
 namespace Swarm.Raft;
 
 /// <summary>
 /// The write queue: writes everything that is waiting as one batch. Messages that depend on this data are sent when it is durable.
 /// </summary>
-public sealed partial class RaftNode
+internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage storage)
 {
+    private readonly Lock _gate = new();
     private List<Ready> _toWrite = [];
     private List<Ready> _writing = [];
     private bool _writePosted;
     private ulong _compactTo;
     private bool _restoring;
-    private ulong _electedTerm;
 
-    private void PostWrite(in Ready ready)
+    internal void Post(in Ready ready)
     {
         lock (_gate)
         {
@@ -26,7 +28,18 @@ public sealed partial class RaftNode
             _writePosted = true;
         }
 
-        _workQueues.Writing.Post(Write);
+        node.WorkQueues.Writing.Post(Write);
+    }
+
+    /// <summary>Lets the storage delete the entries before an index, after the next write.</summary>
+    internal void PostCompaction(ulong keepFrom)
+    {
+        lock (_gate)
+        {
+            _compactTo = keepFrom;
+        }
+
+        Post(default);
     }
 
     private void Write()
@@ -42,26 +55,26 @@ public sealed partial class RaftNode
             }
 
             (_toWrite, _writing) = (_writing, _toWrite);
-            _toWrite.AddRange(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_writing)[now..]);
+            _toWrite.AddRange(CollectionsMarshal.AsSpan(_writing)[now..]);
             _writing.RemoveRange(now, _writing.Count - now);
             (compactTo, _compactTo) = (_compactTo, 0);
         }
 
         try
         {
-            if (!IsStopped)
+            if (!node.Inbox.IsClosed)
             {
-                WriteBatches(System.Runtime.InteropServices.CollectionsMarshal.AsSpan(_writing));
+                WriteBatches(CollectionsMarshal.AsSpan(_writing));
                 if (compactTo != 0)
                 {
-                    _storage.Compact(compactTo);
+                    storage.Compact(compactTo);
                 }
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or RaftStateException)
         {
             // The content of the disk is unknown now, so no message can depend on it.
-            Stop(e);
+            node.Stop(e);
         }
 
         _writing.Clear();
@@ -88,8 +101,8 @@ public sealed partial class RaftNode
         return _toWrite.Count;
     }
 
-    // The program has read a snapshot from the leader.
-    private void OnRestored()
+    /// <summary>Continues after the program has read a snapshot from the leader.</summary>
+    internal void OnRestored()
     {
         lock (_gate)
         {
@@ -102,7 +115,7 @@ public sealed partial class RaftNode
             _writePosted = true;
         }
 
-        _workQueues.Writing.Post(Write);
+        node.WorkQueues.Writing.Post(Write);
     }
 
     private void WriteBatches(Span<Ready> batches)
@@ -115,8 +128,8 @@ public sealed partial class RaftNode
                 // First write everything before the snapshot. Then the snapshot replaces the log. The entries and the hard state of its own
                 // batch follow.
                 WriteRun(batches[from..i]);
-                _storage.InstallSnapshot(snapshot, batches[i].HardState);
-                PostApply(new ApplyWork { Restore = snapshot });
+                storage.InstallSnapshot(snapshot, batches[i].HardState);
+                node.Applying.Post(new ApplyWork { Restore = snapshot });
                 from = i;
             }
         }
@@ -126,18 +139,18 @@ public sealed partial class RaftNode
         {
             if (written.MessagesAfterPersist.Length > 0)
             {
-                Send(written.MessagesAfterPersist.Span);
+                node.Send(written.MessagesAfterPersist.Span);
             }
         }
 
         Ready[] done = batches.ToArray();
         if (done.Length > 0)
         {
-            Call(() =>
+            node.Inbox.Call(() =>
             {
                 foreach (ref readonly Ready ready in done.AsSpan())
                 {
-                    _node.Persisted(ready);
+                    core.Persisted(ready);
                 }
             });
         }
@@ -149,9 +162,9 @@ public sealed partial class RaftNode
         {
             if (ready.Entries.Length > 0 || ready.HardState is not null)
             {
-                long started = _time.GetTimestamp();
-                _storage.Write(batches);
-                RecordTime(RaftMeter.WriteDuration, started);
+                long started = node.Time.GetTimestamp();
+                storage.Write(batches);
+                node.RecordTime(RaftMeter.WriteDuration, started);
                 return;
             }
         }

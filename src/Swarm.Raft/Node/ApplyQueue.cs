@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+
+namespace Swarm.Raft;
+
+/// <summary>Updates the state of the program, completes the proposals and reads that depend on it, and notifies the observer.</summary>
+internal sealed class ApplyQueue(
+    RaftNode node, RawNode core, IRaftStorage storage, IRaftStateMachine machine, IRaftObserver? observer, SnapshotMetadata start)
+{
+    private readonly Lock _gate = new();
+    private readonly AppendedProposals _proposals = new(node);
+    private readonly PriorityQueue<List<TaskCompletionSource>, ulong> _waitingReads = new();
+    private List<ApplyWork> _toApply = [];
+    private List<ApplyWork> _applying = [];
+    private bool _applyPosted;
+    private bool _isStopped;
+    private ulong _appliedIndex = start.Index;
+    private ConfState _members = start.Configuration;
+    private ulong _leadingTerm;
+    private ulong _pendingLeadingTerm;
+    private ulong _observedElection;
+
+    internal ulong AppliedTerm { get; private set; } = start.Term;
+
+    // Any thread can read the following properties.
+    internal ulong AppliedIndex => Volatile.Read(ref _appliedIndex);
+
+    internal ConfState Members => Volatile.Read(ref _members);
+
+    internal ulong LeadingTerm => Volatile.Read(ref _leadingTerm);
+
+    internal void Post(in ApplyWork work)
+    {
+        lock (_gate)
+        {
+            _toApply.Add(work);
+            if (_applyPosted)
+            {
+                return;
+            }
+
+            _applyPosted = true;
+        }
+
+        node.WorkQueues.Applying.Post(ApplyAll);
+    }
+
+    private void ApplyAll()
+    {
+        lock (_gate)
+        {
+            (_toApply, _applying) = (_applying, _toApply);
+            _applyPosted = false;
+        }
+
+        foreach (ref readonly ApplyWork work in CollectionsMarshal.AsSpan(_applying))
+        {
+            if (_isStopped)
+            {
+                RejectWork(work);
+                continue;
+            }
+
+            try
+            {
+                Execute(work);
+            }
+#pragma warning disable CA1031 // The program's code threw an exception. Its state no longer matches the log, so this member must stop.
+            catch (Exception e)
+#pragma warning restore CA1031
+            {
+                node.Stop(e);
+                Stop();
+            }
+        }
+
+        _applying.Clear();
+    }
+
+    private void Execute(in ApplyWork work)
+    {
+        if (work.Entries.Length > 0)
+        {
+            Apply(work.Entries);
+        }
+        else if (work.Restore is { } snapshot)
+        {
+            Restore(snapshot);
+            node.Writing.OnRestored();
+        }
+        else if (work.Proposed is { } proposed)
+        {
+            _proposals.Add(proposed);
+        }
+        else if (work.Reads is { } reads)
+        {
+            _waitingReads.Enqueue(reads, work.Index);
+            CompleteReads();
+        }
+        else if (work.Leadership is { } leadership)
+        {
+            UpdateLeadership(leadership.State, leadership.Term);
+        }
+        else if (work.SnapshotNow)
+        {
+            node.Snapshots.OnRequested();
+        }
+        else if (work.SnapshotDone)
+        {
+            node.Snapshots.OnDone();
+        }
+        else if (work.FailBefore != 0)
+        {
+            _proposals.FailBeforeTerm(work.FailBefore);
+        }
+    }
+
+    private void Apply(ReadOnlyMemory<LogEntry> entries)
+    {
+        foreach (ref readonly LogEntry entry in entries.Span)
+        {
+            object? result = machine.Apply(entry);
+            if (entry.Type != EntryType.Normal)
+            {
+                // The core calls the same function, for the configuration after this entry.
+                _ = MembershipChange.TryApply(_members, MembershipChange.Of(entry), out _members);
+
+                // The change must be in effect before it is reported: the caller may propose the next change immediately.
+                LogEntry change = entry;
+                node.Inbox.Call(() =>
+                {
+                    core.ApplyConfChange(change);
+                    core.Applied(change.Index);
+                });
+                machine.MembersChanged(entry, _members);
+            }
+
+            AppliedTerm = entry.Term;
+            Volatile.Write(ref _appliedIndex, entry.Index);
+            StartLeadingAt(entry);
+            _proposals.Complete(entry, result);
+        }
+
+        CompleteReads();
+        ulong last = entries.Span[^1].Index;
+        node.Inbox.Call(() => core.Applied(last));
+        node.Snapshots.OnApplied(entries.Span);
+    }
+
+    private void Restore(SnapshotMetadata snapshot)
+    {
+        // The members must be known before the change is reported, as for a membership change.
+        _members = snapshot.Configuration;
+        using (Stream content = storage.OpenSnapshot(snapshot)
+            ?? throw new InvalidDataException($"the snapshot with the last entry {snapshot.Index} of term {snapshot.Term} does not exist."))
+        {
+            machine.Restore(snapshot, content);
+        }
+
+        AppliedTerm = snapshot.Term;
+        node.Snapshots.CountFrom(snapshot.Index);
+        Volatile.Write(ref _appliedIndex, snapshot.Index);
+        _proposals.RejectUpTo(snapshot.Index, RaftErrorCode.OutcomeUnknown);
+        CompleteReads();
+    }
+
+    private void StartLeadingAt(in LogEntry entry)
+    {
+        if (entry.Term == _pendingLeadingTerm && _leadingTerm != _pendingLeadingTerm)
+        {
+            // The first entry of this term is applied, and so are all entries that were committed before it (paper §8).
+            Volatile.Write(ref _leadingTerm, _pendingLeadingTerm);
+            observer?.StartedLeading(entry.Term, entry.Index);
+        }
+    }
+
+    private void UpdateLeadership(SoftState state, ulong term)
+    {
+        ulong desired = state.Role == RaftRole.Leader ? term : 0;
+        if (_leadingTerm != desired)
+        {
+            StopLeading();
+        }
+
+        _pendingLeadingTerm = desired;
+
+        // A term has at most one leader.
+        if (state.Leader != 0 && term != _observedElection)
+        {
+            _observedElection = term;
+            RaftMeter.Elections.Add(1, node.Labels);
+        }
+
+        observer?.LeaderChanged(state.Leader, term);
+    }
+
+    private void StopLeading()
+    {
+        if (_leadingTerm is > 0 and var ended)
+        {
+            Volatile.Write(ref _leadingTerm, 0);
+            observer?.StoppedLeading(ended);
+        }
+    }
+
+    private void CompleteReads()
+    {
+        while (_waitingReads.TryPeek(out List<TaskCompletionSource>? reads, out ulong index) && index <= _appliedIndex)
+        {
+            _waitingReads.Dequeue();
+            node.Inbox.Completed(reads.Count);
+            reads.ForEach(static read => read.TrySetResult());
+        }
+    }
+
+    private void RejectWork(in ApplyWork work)
+    {
+        work.Proposed?.ForEach(proposal => node.Inbox.Reject(proposal, RaftErrorCode.Stopped));
+        node.Inbox.Reject(work.Reads ?? [], RaftErrorCode.Stopped);
+    }
+
+    /// <summary>Completes the work that arrived after the queues were closed.</summary>
+    internal void RejectRemaining()
+    {
+        ApplyWork[] left;
+        lock (_gate)
+        {
+            left = [.. _toApply];
+            _toApply.Clear();
+        }
+
+        foreach (ref readonly ApplyWork work in left.AsSpan())
+        {
+            RejectWork(work);
+        }
+    }
+
+    /// <summary>Rejects all requests that wait here, after the member has stopped.</summary>
+    internal void Stop()
+    {
+        if (_isStopped)
+        {
+            return;
+        }
+
+        _isStopped = true;
+        _proposals.RejectUpTo(ulong.MaxValue, RaftErrorCode.Stopped);
+        while (_waitingReads.TryDequeue(out List<TaskCompletionSource>? reads, out _))
+        {
+            node.Inbox.Reject(reads, RaftErrorCode.Stopped);
+        }
+
+        StopLeading();
+        if (node.Inbox.Failure is { } reason)
+        {
+            // This member receives no more messages, so its information about the leader will soon be wrong.
+            observer?.LeaderChanged(0, node.Term);
+            observer?.Failed(reason);
+        }
+    }
+}
+
+/// <summary>One item of work for the apply queue. Exactly one of its parts is set.</summary>
+internal readonly struct ApplyWork
+{
+    /// <summary>Entries to apply.</summary>
+    internal ReadOnlyMemory<LogEntry> Entries { get; init; }
+
+    /// <summary>A snapshot that replaces the state of the program.</summary>
+    internal SnapshotMetadata? Restore { get; init; }
+
+    /// <summary>Proposals that were appended to the log. They complete when their entries are applied.</summary>
+    internal List<PendingProposal>? Proposed { get; init; }
+
+    /// <summary>Reads that complete when <see cref="Index"/> is applied.</summary>
+    internal List<TaskCompletionSource>? Reads { get; init; }
+
+    internal ulong Index { get; init; }
+
+    /// <summary>The new leader and role, and their term.</summary>
+    internal (SoftState State, ulong Term)? Leadership { get; init; }
+
+    /// <summary>Proposals of earlier terms that are still waiting must fail: this member may not learn their outcome soon.</summary>
+    internal ulong FailBefore { get; init; }
+
+    /// <summary>Requests a snapshot even if none is due.</summary>
+    internal bool SnapshotNow { get; init; }
+
+    /// <summary>The snapshot in progress is complete.</summary>
+    internal bool SnapshotDone { get; init; }
+}

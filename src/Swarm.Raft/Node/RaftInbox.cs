@@ -1,0 +1,209 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft;
+
+/// <summary>
+/// Receives the inputs of a member on any thread, until the <see cref="DecideQueue"/> takes them. Counts the proposals and reads that have no
+/// result yet, in all queues. Thread-safe.
+/// </summary>
+internal sealed class RaftInbox(RaftNode node)
+{
+    private readonly Lock _gate = new();
+    private RaftInputs _received = new();
+    private volatile State _state;
+    private bool _isPosted;
+    private int _waiting;
+
+    private enum State
+    {
+        /// <summary>Other members can send messages before this member starts. Their messages wait.</summary>
+        NotStarted,
+        Open,
+        Closed,
+    }
+
+    /// <summary>Gets whether the member has stopped.</summary>
+    internal bool IsClosed => _state == State.Closed;
+
+    /// <summary>Gets the error that stopped the member; null if there was none.</summary>
+    internal Exception? Failure { get; private set; }
+
+    internal int Waiting => Volatile.Read(ref _waiting);
+
+    private bool IsFull => Waiting >= node.Options.MaxWaiting;
+
+    internal void Open()
+    {
+        lock (_gate)
+        {
+            _state = IsClosed ? State.Closed : State.Open;
+        }
+
+        Wake();
+    }
+
+    /// <summary>Rejects all later inputs. Returns false if the inbox was already closed.</summary>
+    internal bool TryClose(Exception? failure)
+    {
+        lock (_gate)
+        {
+            if (IsClosed)
+            {
+                return false;
+            }
+
+            Failure = failure;
+            _state = State.Closed;
+            return true;
+        }
+    }
+
+    /// <summary>
+    /// Runs a call in the decide queue. Returns false if the member has stopped: then neither delegate is called. If the member stops before
+    /// the call runs, <paramref name="rejected"/> is called instead.
+    /// </summary>
+    internal bool Call(Action call, Action? rejected = null)
+    {
+        lock (_gate)
+        {
+            if (IsClosed)
+            {
+                return false;
+            }
+
+            _received.Calls.Add((call, rejected));
+        }
+
+        Wake();
+        return true;
+    }
+
+    internal void Add(in RaftMessage message)
+    {
+        lock (_gate)
+        {
+            if (IsClosed || _received.Messages.Count >= node.Options.MaxReceived)
+            {
+                return;
+            }
+
+            _received.Messages.Add(message);
+        }
+
+        Wake();
+    }
+
+    internal void Add(PendingProposal proposal)
+    {
+        proposal.StartedAt = RaftMeter.CommitDuration.Enabled ? node.Time.GetTimestamp() : null;
+        RaftErrorCode? rejection;
+        lock (_gate)
+        {
+            rejection = Accept(_received.Proposals, proposal, isLimited: proposal.OnlyIndex == 0);
+        }
+
+        if (rejection is { } code)
+        {
+            proposal.Rejected(code, node.Leader);
+            return;
+        }
+
+        Wake();
+    }
+
+    internal void AddRead(TaskCompletionSource read)
+    {
+        RaftErrorCode? rejection;
+        lock (_gate)
+        {
+            rejection = Accept(_received.Reads, read, isLimited: true);
+        }
+
+        if (rejection is { } code)
+        {
+            read.TrySetException(new RaftException(code, node.Leader));
+            return;
+        }
+
+        Wake();
+    }
+
+    /// <summary>Schedules a turn of the decide queue, unless a turn is already waiting.</summary>
+    internal void Wake()
+    {
+        lock (_gate)
+        {
+            if (_isPosted)
+            {
+                return;
+            }
+
+            _isPosted = true;
+        }
+
+        node.WorkQueues.Deciding.Post(node.Deciding.Turn);
+    }
+
+    /// <summary>Exchanges empty lists for the received inputs. Returns false if the member has not started.</summary>
+    internal bool TryTake(ref RaftInputs inputs)
+    {
+        lock (_gate)
+        {
+            _isPosted = false;
+            if (_state == State.NotStarted)
+            {
+                return false;
+            }
+
+            (_received, inputs) = (inputs, _received);
+            return true;
+        }
+    }
+
+    /// <summary>Counts proposals or reads that have their result.</summary>
+    internal void Completed(int count) => Interlocked.Add(ref _waiting, -count);
+
+    internal void Reject(PendingProposal proposal, RaftErrorCode code)
+    {
+        Completed(1);
+        proposal.Rejected(code, node.Leader);
+    }
+
+    internal void Reject(List<TaskCompletionSource> reads, RaftErrorCode code)
+    {
+        Completed(reads.Count);
+        reads.ForEach(read => read.TrySetException(new RaftException(code, node.Leader)));
+    }
+
+    // The caller holds the lock. Returns the reason if the request is rejected.
+    private RaftErrorCode? Accept<T>(List<T> requests, T request, bool isLimited)
+    {
+        if (IsClosed || (isLimited && IsFull))
+        {
+            return IsClosed ? RaftErrorCode.Stopped : RaftErrorCode.Busy;
+        }
+
+        Interlocked.Increment(ref _waiting);
+        requests.Add(request);
+        return null;
+    }
+}
+
+/// <summary>The inputs for one turn of the decide queue.</summary>
+internal sealed class RaftInputs
+{
+    internal List<(Action Call, Action? Rejected)> Calls { get; } = [];
+
+    internal List<RaftMessage> Messages { get; } = [];
+
+    internal List<PendingProposal> Proposals { get; } = [];
+
+    internal List<TaskCompletionSource> Reads { get; } = [];
+
+    internal void Clear()
+    {
+        Calls.Clear();
+        Messages.Clear();
+        Proposals.Clear();
+        Reads.Clear();
+    }
+}

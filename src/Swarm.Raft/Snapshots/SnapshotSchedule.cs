@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft;
+
+/// <summary>
+/// Decides when a <see cref="RaftNode"/> takes a snapshot, writes the snapshot, and then shortens the log. A snapshot is taken:
+/// <list type="bullet">
+/// <item>after <see cref="RaftNodeOptions.SnapshotEntries"/> entries or <see cref="RaftNodeOptions.SnapshotBytes"/> bytes were applied,</item>
+/// <item>if a new member needs a snapshot that contains this member,</item>
+/// <item>if the program calls <see cref="RaftNode.TakeSnapshot"/>, for example for a key rotation.</item>
+/// </list>
+/// One snapshot is in progress at a time. A program with only a <see cref="RawNode"/> asks <see cref="Storage.RaftDisk.IsSnapshotDue"/> instead.
+/// </summary>
+internal sealed class SnapshotSchedule(RaftNode node, RawNode core, IRaftStorage storage, IRaftStateMachine machine, ulong lastIndex)
+{
+    // Any thread can change the limits.
+    private long _maxEntries = node.Options.SnapshotEntries;
+    private long _keepEntries = node.Options.KeepEntries;
+
+    // Only the apply queue uses these fields.
+    private ulong _lastIndex = lastIndex;
+    private long _bytesSinceLast;
+    private bool _isRequired;
+    private bool _isInProgress;
+
+    // Only the decide queue uses this field.
+    private bool _isRequestedForFollower;
+
+    internal void SetLimits(long entries, long keepEntries)
+    {
+        Volatile.Write(ref _maxEntries, entries);
+        Volatile.Write(ref _keepEntries, keepEntries);
+    }
+
+    /// <summary>Requests a snapshot, even if none is due. Thread-safe.</summary>
+    internal void Request() => node.Applying.Post(new ApplyWork { SnapshotNow = true });
+
+    /// <summary>Requests a snapshot if the latest one does not contain a member that needs it. Runs in the decide queue.</summary>
+    internal void TakeIfFollowerNeedsOne()
+    {
+        if (core.SnapshotRequired && !_isRequestedForFollower)
+        {
+            _isRequestedForFollower = true;
+            Request();
+        }
+    }
+
+    internal void OnApplied(ReadOnlySpan<LogEntry> entries)
+    {
+        _bytesSinceLast += LogEntry.SizeOf(entries);
+        TakeIfDue();
+    }
+
+    internal void OnRequested()
+    {
+        _isRequired = true;
+        TakeIfDue();
+    }
+
+    internal void OnDone()
+    {
+        _isInProgress = false;
+        TakeIfDue();
+    }
+
+    /// <summary>Counts again from a snapshot that the program has read or created.</summary>
+    internal void CountFrom(ulong index) => (_lastIndex, _bytesSinceLast) = (index, 0);
+
+    private void TakeIfDue()
+    {
+        ulong applied = node.AppliedIndex;
+        bool isDue = _isRequired || (long)(applied - _lastIndex) >= Volatile.Read(ref _maxEntries) || _bytesSinceLast >= node.Options.SnapshotBytes;
+        if (isDue && !_isInProgress && applied != 0)
+        {
+            Take(new SnapshotMetadata(applied, node.Applying.AppliedTerm, node.Members));
+        }
+    }
+
+    private void Take(SnapshotMetadata snapshot)
+    {
+        (_isInProgress, _isRequired) = (true, false);
+        CountFrom(snapshot.Index);
+        machine.Snapshot(source => node.WorkQueues.Snapshots.Post(() => Write(snapshot, source)));
+    }
+
+    private void Write(SnapshotMetadata snapshot, IRaftSnapshotSource source)
+    {
+        long started = node.Time.GetTimestamp();
+        try
+        {
+            using (source)
+            {
+                using IRaftSnapshotWriter writer = storage.CreateSnapshot(snapshot);
+                source.WriteTo(writer.Content, node.Stopping);
+                writer.Commit();
+            }
+        }
+        catch (OperationCanceledException)
+        {
+            return;
+        }
+#pragma warning disable CA1031 // Stop on any error: without snapshots, the log grows without limit.
+        catch (Exception e)
+#pragma warning restore CA1031
+        {
+            node.Stop(e);
+            return;
+        }
+
+        node.RecordTime(RaftMeter.SnapshotDuration, started);
+        node.Inbox.Call(() => Compact(snapshot));
+    }
+
+    private void Compact(SnapshotMetadata snapshot)
+    {
+        // In the meantime, the leader may have sent a newer snapshot.
+        if (snapshot.Index >= core.SnapshotIndex)
+        {
+            ulong keepFrom = core.KeepFrom(snapshot.Index, Volatile.Read(ref _keepEntries), node.Options.KeepBytes);
+            core.Compact(snapshot, keepFrom);
+            node.Writing.PostCompaction(keepFrom);
+        }
+
+        _isRequestedForFollower = false;
+        node.Applying.Post(new ApplyWork { SnapshotDone = true });
+    }
+}
