@@ -4,8 +4,6 @@ namespace Swarm.Raft.Hosting;
 /// <summary>Adds and removes members at run time.</summary>
 public sealed partial class RaftGroup
 {
-    // A member that misses more entries receives them before it can vote. Otherwise the group could wait for it.
-    private const ulong MaxMissingEntries = 100;
     private int _publishing;
 
     /// <summary>
@@ -100,15 +98,8 @@ public sealed partial class RaftGroup
     /// <summary>Changes a member on the leader. Rejects changes that could block the group.</summary>
     private async Task<object?> ChangeMemberAsync(RaftNode node, ConfChange change, CancellationToken stop)
     {
-        RaftStatus status = await node.GetStatusAsync();
-        if (status.SoftState.Role != RaftRole.Leader)
-        {
-            throw new RaftException(RaftErrorCode.NotLeader, status.SoftState.Leader);
-        }
-
-        MemberStatus member = status.Members.FirstOrDefault(m => m.Id == change.NodeId);
-        bool isBehind = member.Match == 0 || !member.RecentActive || member.Match + MaxMissingEntries < status.HardState.Commit;
-        if (change.Type == ConfChangeType.AddNode && member.IsLearner && isBehind)
+        RaftStatus status = await GetLeaderStatusAsync(node);
+        if (change.Type == ConfChangeType.AddNode && status.Configuration.IsLearner(change.NodeId) && !MembershipRules.CanVote(status, change.NodeId))
         {
             throw new RaftException(
                 $"Member {change.NodeId} has not received the state yet. Check that its program runs.", RaftErrorCode.ChangeNotAllowed, node.Id);
@@ -116,7 +107,7 @@ public sealed partial class RaftGroup
 
         if (change.Type == ConfChangeType.RemoveNode && change.NodeId == node.Id)
         {
-            if (status.Configuration.Voters.Count == 1)
+            if (MembershipRules.IsLastVoter(status, node.Id))
             {
                 throw new InvalidOperationException($"Member {node.Id} is the last member that can vote, so it cannot be removed. Add another member first.");
             }
@@ -127,10 +118,8 @@ public sealed partial class RaftGroup
                 $"Member {node.Id} is the leader, and no other member could replace it in time. Try again later.", RaftErrorCode.Busy, node.Id);
         }
 
-        IReadOnlyList<ulong> before = status.Configuration.Voters;
-        ulong[] voters = [.. before.Where(id => id != change.NodeId || change.Type != ConfChangeType.RemoveNode)
-            .Union(change.Type == ConfChangeType.AddNode ? [change.NodeId] : [])];
-        bool keepsMajority = voters.Length == before.Count
+        ulong[] voters = MembershipRules.VotersAfter(status, change.Type, change.NodeId);
+        bool keepsMajority = voters.Length == status.Configuration.Voters.Count
             || await node.IsStoredByMajorityAsync(voters, ((AppliedEntry)(await node.ProposeAsync(default, stop))!).Index);
         if (change.Type != ConfChangeType.RemoveNode && _machine.Addresses.IsRemoved(change.NodeId))
         {
@@ -150,17 +139,22 @@ public sealed partial class RaftGroup
         return await node.ChangeMembersAsync(change, stop);
     }
 
+    private static async Task<RaftStatus> GetLeaderStatusAsync(RaftNode node)
+    {
+        RaftStatus status = await node.GetStatusAsync();
+        return status.SoftState.Role == RaftRole.Leader ? status : throw new RaftException(RaftErrorCode.NotLeader, status.SoftState.Leader);
+    }
+
     /// <summary>Transfers the leadership to the voter with the most entries. Returns false if no other voter is active.</summary>
     private static bool StartTransfer(RaftNode node, RaftStatus status)
     {
-        MemberStatus next = status.Members
-            .Where(m => m.Id != node.Id && !m.IsLearner && m.RecentActive).OrderBy(static m => m.Match).LastOrDefault();
-        if (next.Id != 0 && status.TransferTarget == 0)
+        ulong next = MembershipRules.FindSuccessor(status);
+        if (next != 0 && status.TransferTarget == 0)
         {
-            node.TransferLeadership(next.Id);
+            node.TransferLeadership(next);
         }
 
-        return next.Id != 0;
+        return next != 0;
     }
 
     private static async Task TransferLeadershipAsync(RaftNode node, CancellationToken stop)

@@ -334,12 +334,7 @@ public sealed partial class RaftGroup
     /// <summary>Takes the next step to replace a member that lost its directory. The leader executes this.</summary>
     private async Task<object?> ReplaceMemberAsync(RaftNode node, ReplaceRequest request, CancellationToken stop)
     {
-        RaftStatus status = await node.GetStatusAsync();
-        if (status.SoftState.Role != RaftRole.Leader)
-        {
-            throw new RaftException(RaftErrorCode.NotLeader, status.SoftState.Leader);
-        }
-
+        RaftStatus status = await GetLeaderStatusAsync(node);
         RaftAddresses addresses = _machine.Addresses;
         ulong[] lost = FindLostMembers(request);
         if (addresses.IsRemoved(request.Id) || (lost.Length == 0 && !addresses.Members.ContainsKey(request.Id)))
@@ -353,7 +348,7 @@ public sealed partial class RaftGroup
         }
 
         byte[] address = RaftAddresses.CreateChange(ConfChangeType.AddNode, request.Id, request.Address).Context.ToArray();
-        ConfChangeV2 next = MemberStart.Replace(status, request.Id, lost, MaxMissingEntries, address)
+        ConfChangeV2 next = MembershipRules.Replace(status, request.Id, lost, address)
             ?? throw new RaftException(
                 $"Member {request.Id} has not received the state yet, or the old member still runs.", RaftErrorCode.ChangeNotAllowed, node.Id);
         return await node.ChangeMembersAsync(next, stop);

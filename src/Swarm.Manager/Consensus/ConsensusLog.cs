@@ -9,8 +9,6 @@ namespace Swarm.Manager;
 /// </summary>
 internal static partial class ConsensusLog
 {
-    public static void Failed(ILogger logger, Exception reason) => ConsensusFailed(logger, reason);
-
     [LoggerMessage(EventId = 204, Level = LogLevel.Error, Message = "Entry {Index} of term {Term} has an invalid format. It is ignored")]
     public static partial void EntryUnreadable(ILogger logger, ulong index, ulong term, Exception reason);
 
@@ -23,7 +21,7 @@ internal static partial class ConsensusLog
         EventId = 203,
         Level = LogLevel.Debug,
         Message = "The Raft node of this manager failed and has stopped")]
-    private static partial void ConsensusFailed(ILogger logger, Exception reason);
+    public static partial void ConsensusFailed(ILogger logger, Exception reason);
 
     [LoggerMessage(EventId = 206, Level = LogLevel.Warning, Message = "Node {NodeId} cannot be demoted now: {Reason}")]
     private static partial void NotDemoted(ILogger logger, string nodeId, string reason);
@@ -69,4 +67,21 @@ internal static partial class ConsensusLog
 
     [LoggerMessage(EventId = 216, Level = LogLevel.Warning, Message = "Log of this manager: {Loss}")]
     public static partial void DataRemoved(ILogger logger, string loss);
+
+    [LoggerMessage(EventId = 701, Level = LogLevel.Warning, Message = "The snapshot for manager {NodeId} at {Address} was not sent: {Error}")]
+    public static partial void SnapshotNotSent(ILogger logger, string nodeId, string address, string error);
+
+    [LoggerMessage(EventId = 702, Level = LogLevel.Error, Message = "Sending to manager {NodeId} at {Address} failed with an unexpected error")]
+    public static partial void Defect(ILogger logger, string nodeId, string address, Exception error);
+
+    [LoggerMessage(EventId = 703, Level = LogLevel.Information, Message = "Manager {NodeId} at {Address} has received the snapshot up to entry {Index}")]
+    public static partial void SnapshotSent(ILogger logger, string nodeId, string address, ulong index);
+
+    [LoggerMessage(EventId = 705, Level = LogLevel.Error,
+        Message = "There are two clusters: manager {NodeId} is not a member of this one, but continues to work with its old state. Both clusters "
+            + "start the same services. After --force-new-cluster, stop the other old managers, delete their state directories, and let them join again")]
+    public static partial void OtherCluster(ILogger logger, string nodeId);
+
+    [LoggerMessage(EventId = 704, Level = LogLevel.Information, Message = "Manager {NodeId} sent a snapshot up to entry {Index}")]
+    public static partial void SnapshotReceived(ILogger logger, string nodeId, ulong index);
 }

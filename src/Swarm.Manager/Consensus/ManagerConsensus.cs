@@ -75,7 +75,7 @@ public sealed class ManagerConsensus : ClusterLog
         workQueues ??= RaftWorkQueues.OfThreads(node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = new RaftTransport(
-            Members, connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), options.Transport, loggers.CreateLogger<RaftTransport>());
+            Members, connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), loggers.CreateLogger<RaftTransport>());
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
         Node = new RaftNode(node, disk.Initial, _storage, Proposer, Transport, Proposer, workQueues, _mailbox.Time);
         Transport.Attach(Node);

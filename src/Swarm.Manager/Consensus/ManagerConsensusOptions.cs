@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Raft;
-using Swarm.Raft.Grpc;
 
 namespace Swarm.Manager;
 
@@ -12,12 +11,6 @@ public sealed class ManagerConsensusOptions
     /// forwarding of proposals. The snapshot settings apply until the cluster spec is known (<c>ClusterSpec.raft</c>).
     /// </summary>
     public RaftNodeOptions Node { get; set; } = new();
-
-    /// <summary>Options for connections to other managers.</summary>
-    public RaftTransportOptions Transport { get; set; } = new();
-
-    /// <summary>Options for adding and removing managers.</summary>
-    public ManagerMembershipOptions Membership { get; set; } = new();
 
     /// <summary>Options for forwarding calls to the leader.</summary>
     public LeaderForwardingOptions Forwarding { get; set; } = new();
@@ -38,8 +31,6 @@ public sealed class ManagerConsensusOptions
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     public void Validate()
     {
-        Transport.Validate();
-        Membership.Validate();
         Forwarding.Validate();
         OptionCheck.Range(TickInterval.TotalMilliseconds, 1, 60_000, nameof(TickInterval) + " in ms");
         OptionCheck.Range(SwarmKitTickInterval.TotalMilliseconds, 1, 60_000, nameof(SwarmKitTickInterval) + " in ms");

@@ -29,8 +29,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
         ILogger logger = loggers.CreateLogger<SwarmManager>();
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, writer, consensus.Proposer);
         _membership = new ManagerMembership(
-            writer, consensus.Node, consensus.Members, consensus.Connector, mailboxes.Create("managers"), context.Random.NextUInt64(),
-            consensus.Options.Membership)
+            writer, consensus.Node, consensus.Members, consensus.Connector, mailboxes.Create("managers"), context.Random.NextUInt64())
         {
             Replaced = (former, nodeId) => ConsensusLog.ManagerReplaced(logger, nodeId, former.Addr, former.NodeId),
         };
@@ -62,7 +61,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public IManagerMembership Membership => _membership;
 
-    public IReadOnlyList<string> Features => [RaftTransportOptions.LinkFeature];
+    public IReadOnlyList<string> Features => [RaftTransport.LinkFeature];
 
     public bool HasLeader => _forwarding.HasLeader;
 

@@ -165,7 +165,7 @@ public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     void IRaftObserver.Failed(Exception reason)
     {
         Failure = reason;
-        ConsensusLog.Failed(_logger, reason);
+        ConsensusLog.ConsensusFailed(_logger, reason);
         HasFailed?.Invoke(this, EventArgs.Empty);
     }
 

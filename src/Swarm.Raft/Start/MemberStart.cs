@@ -129,45 +129,6 @@ internal sealed class MemberStart
     /// <summary>Returns whether a member received this id because it had lost its directory.</summary>
     internal static bool IsReplacement(ulong id) => id >= MinNumber;
 
-    /// <summary>Returns the next change with which a leader replaces a member that lost its directory.</summary>
-    /// <param name="status">The status of the leader.</param>
-    /// <param name="id">The id of the new member.</param>
-    /// <param name="lost">The memberships that it replaces.</param>
-    /// <param name="maxMissing">The number of entries that a voter may miss.</param>
-    /// <param name="address">The data of the program about the new member.</param>
-    /// <returns>The change; null if there is nothing to do now.</returns>
-    internal static ConfChangeV2? Replace(RaftStatus status, ulong id, IEnumerable<ulong> lost, ulong maxMissing, ReadOnlyMemory<byte> address)
-    {
-        if (status.SoftState.Role != RaftRole.Leader || status.Configuration.IsJoint)
-        {
-            return null;
-        }
-
-        ConfChangeSingle[] removals = [.. lost.Select(static old => new ConfChangeSingle(ConfChangeType.RemoveNode, old))];
-        if (status.Members.Any(m => m.RecentActive && removals.Any(r => r.NodeId == m.Id)))
-        {
-            // The old process ended a moment ago, or a second program was started with the id of a healthy member.
-            return null;
-        }
-
-        if (status.Configuration.IsVoter(id))
-        {
-            // An operator added the member, but did not remove the old one.
-            return removals.Length == 0 ? null : new ConfChangeV2(removals);
-        }
-
-        // First it receives the state without a vote. Otherwise the group could wait for it.
-        MemberStatus member = status.Members.FirstOrDefault(m => m.Id == id);
-        if (member.Id == 0)
-        {
-            return new ConfChangeV2([new ConfChangeSingle(ConfChangeType.AddLearnerNode, id)], context: address);
-        }
-
-        // One change for all, so that the group never has more members that cannot respond.
-        return member.Match == 0 || member.Match + maxMissing < status.HardState.Commit ? null : new ConfChangeV2(
-            [.. removals, new ConfChangeSingle(ConfChangeType.AddNode, id)], context: address);
-    }
-
     private void Follow(MemberReport member)
     {
         DirectoryRecord other = member.Record;

@@ -149,7 +149,7 @@ public sealed class ManagerConsensusTests
         var credentials = new NodeCredentialsSource(
             ca.IssueCredentials(member.NodeId, NodeRole.Manager, ClusterId, TimeSpan.FromDays(90), loop.Now));
         running.Network.AddHost(member.NodeId, mailbox).Listen(
-            member.Addr, [Api.Ext.Peer.BindService(new PeerService("1", [RaftTransportOptions.LinkFeature]))], credentials, mailbox);
+            member.Addr, [Api.Ext.Peer.BindService(new PeerService("1", [RaftTransport.LinkFeature]))], credentials, mailbox);
     }
 
     private static Running Start(ManagerOnDisk manager, TimeSpan timeout)

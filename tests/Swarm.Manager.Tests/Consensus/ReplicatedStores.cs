@@ -176,7 +176,7 @@ internal sealed class ReplicatedStores
                     Control.BindService(new ControlService(Writer, group._issuer, read: group._reads(this))),
                     Api.Health.BindService(Health),
                     Api.Ext.Leases.BindService(new LeaseService(Writer, Host.Create("leases"), Proposer.ReadAsync)),
-                    Api.Ext.Peer.BindService(new PeerService("", [RaftTransportOptions.LinkFeature])),
+                    Api.Ext.Peer.BindService(new PeerService("", [RaftTransport.LinkFeature])),
                     .. group._services(this),
                 ]),
                 credentials,

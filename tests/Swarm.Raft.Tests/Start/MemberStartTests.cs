@@ -237,11 +237,11 @@ public sealed class MemberStartTests
     [Fact]
     public void MemberThatStillRuns_IsNotReplaced()
     {
-        static ConfChangeV2? Replace(bool isRunning) => MemberStart.Replace(
+        static ConfChangeV2? Replace(bool isRunning) => MembershipRules.Replace(
             new RaftStatus(
                 1, new HardState(1, 1, 5), new SoftState(1, RaftRole.Leader), 1, 5, 5, new ConfState([1, 2, 3]), 0,
                 [new MemberStatus(2, 5, 6, ProgressState.Replicate, isRunning, IsLearner: false)]),
-            99, [2], 100, default);
+            99, [2], default);
 
         Assert.Null(Replace(isRunning: true));
         Assert.Equal([new ConfChangeSingle(ConfChangeType.AddLearnerNode, 99)], Replace(isRunning: false)!.Changes);

@@ -38,7 +38,7 @@ public sealed class JoiningManager : IAsyncDisposable
         Services =
         [
             Health.BindService(health),
-            Api.Ext.Peer.BindService(new PeerService(version, [RaftTransportOptions.LinkFeature])),
+            Api.Ext.Peer.BindService(new PeerService(version, [RaftTransport.LinkFeature])),
             .. new RaftReceiver(noMembers, _transport, static () => null).Bind(),
         ];
     }

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
-using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Raft;
 using Swarm.Raft.Grpc;
 using Swarm.Rpc;
-using Swarm.Security;
 using Swarm.Specs;
 using Swarm.Store;
 
@@ -15,7 +13,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// Adds managers to the Raft group and removes them. It makes one change at a time. It rejects a change if less than a majority of the
-/// remaining members would be reachable (Raft thesis §4). Works only on the leader. Thread-safe.
+/// remaining members would be reachable (Raft thesis §4, and <c>MembershipRules</c> in Swarm.Raft). Works only on the leader. Thread-safe.
 /// </summary>
 /// <remarks>
 /// A new manager starts as a learner: it receives the log, but it does not count for the majority (Raft thesis §4.2.1). So the cluster
@@ -29,17 +27,18 @@ public sealed class ManagerMembership : IManagerMembership
     internal const string LastManager = "the last manager cannot be removed from the cluster";
 
     // A learner can vote if it lacks at most this number of committed entries.
-    private const int MaxMissingEntries = 1000;
+    private const ulong MaxMissingEntries = 1000;
 
     private const string NoQuorum = "after this change, too few managers would be reachable for a majority. "
         + "First restart the managers that are not reachable";
+
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
     private readonly StoreWriter _writer;
     private readonly RaftNode _node;
     private readonly RaftMemberTable _members;
-    private readonly IRpcConnector _connector;
+    private readonly ManagerProbe _probe;
     private readonly Mailbox _mailbox;
     private readonly SeededRandom _random;
-    private readonly ManagerMembershipOptions _options;
     private Task _lastChange = Task.CompletedTask;
 
     /// <summary>Creates the membership service of a manager.</summary>
@@ -50,28 +49,17 @@ public sealed class ManagerMembership : IManagerMembership
     /// <param name="connector">Connects to new managers, to check their address.</param>
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="seed">Seed for the Raft ids of new members.</param>
-    /// <param name="options">Settings of the service. Default: the default values.</param>
-    /// <exception cref="ArgumentException">A setting is out of range.</exception>
-    public ManagerMembership(
-        StoreWriter writer,
-        RaftNode node,
-        RaftMemberTable members,
-        IRpcConnector connector,
-        Mailbox mailbox,
-        ulong seed,
-        ManagerMembershipOptions? options = null)
+    public ManagerMembership(StoreWriter writer, RaftNode node, RaftMemberTable members, IRpcConnector connector, Mailbox mailbox, ulong seed)
     {
         ArgumentNullException.ThrowIfNull(writer);
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(members);
         ArgumentNullException.ThrowIfNull(connector);
         ArgumentNullException.ThrowIfNull(mailbox);
-        _options = options ?? new ManagerMembershipOptions();
-        _options.Validate();
         _writer = writer;
         _node = node;
         _members = members;
-        _connector = connector;
+        _probe = new ManagerProbe(connector, mailbox.Time);
         _mailbox = mailbox;
         _random = new SeededRandom(seed);
     }
@@ -85,21 +73,7 @@ public sealed class ManagerMembership : IManagerMembership
     /// <inheritdoc/>
     public Task<RaftMember> AddAsync(string nodeId, string address) => RunExclusiveAsync(async () =>
     {
-        if (_writer.Committed.Get<Node>(nodeId) is not { Spec.DesiredRole: NodeRole.Manager } node)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"node {nodeId} must not become a manager: it was demoted or removed. "
-                    + $"To promote it, run 'swarmctl node promote {nodeId}' first");
-        }
-
-        if (node.Role != NodeRole.Manager)
-        {
-            // The node still has its old manager certificate. When it gets its worker certificate, it stops its manager part.
-            throw new SwarmException(
-                SwarmErrorCode.Unavailable, $"node {nodeId} was demoted and promoted again. It must first renew its certificate");
-        }
-
+        CheckIsManager(nodeId);
         RaftMember? known = _members.FindByNode(nodeId);
         if (known is not null && await HasLostLogAsync(known, address))
         {
@@ -109,21 +83,51 @@ public sealed class ManagerMembership : IManagerMembership
             known = null;
         }
 
-        if (known?.Addr == address)
+        if (known is null)
         {
-            return known;
+            return await AddNewAsync(nodeId, address);
         }
 
+        return known.Addr == address
+            ? known
+            : await StoreAsync(ConfChangeType.UpdateNode, known.RaftId, nodeId, address, await _probe.IsNativeAsync(nodeId, address));
+    });
+
+    /// <inheritdoc/>
+    public Task RemoveAsync(ulong id, bool force = false) => RunExclusiveAsync(() => RemoveMemberAsync(id, force));
+
+    /// <inheritdoc/>
+    public Task<bool> TransferLeadershipAsync() => RunExclusiveAsync(async () => await TransferLeadershipAsync(await _node.GetStatusAsync()));
+
+    private void CheckIsManager(string nodeId)
+    {
+        if (_writer.Committed.Get<Node>(nodeId) is not { Spec.DesiredRole: NodeRole.Manager } node)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"node {nodeId} must not become a manager: it was demoted or removed. To promote it, run 'swarmctl node promote {nodeId}' first");
+        }
+
+        if (node.Role != NodeRole.Manager)
+        {
+            // The node still has its old manager certificate. When it gets its worker certificate, it stops its manager part.
+            throw new SwarmException(
+                SwarmErrorCode.Unavailable, $"node {nodeId} was demoted and promoted again. It must first renew its certificate");
+        }
+    }
+
+    private async Task<RaftMember> AddNewAsync(string nodeId, string address)
+    {
         // This node was removed from the group to become a worker, but may not know that yet. Do not add it again.
-        if (known is null && _writer.Committed.Get<Node>(nodeId) is { Spec.DesiredRole: NodeRole.Worker })
+        if (_writer.Committed.Get<Node>(nodeId) is { Spec.DesiredRole: NodeRole.Worker })
         {
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"node {nodeId} was demoted to a worker. To promote it, run 'swarmctl node promote {nodeId}' first");
         }
 
-        bool isNative = await CheckReachableAsync(nodeId, address);
-        if (known is null && !isNative && Learners is [string joining, ..])
+        bool isNative = await _probe.IsNativeAsync(nodeId, address);
+        if (!isNative && Learners is [string joining, ..])
         {
             // If a SwarmKit manager becomes the leader, it never lets a learner vote.
             throw new SwarmException(
@@ -131,16 +135,14 @@ public sealed class ManagerMembership : IManagerMembership
                 $"node {joining} is still becoming a manager. Try again when it runs, or first run 'swarmctl node demote {joining}'");
         }
 
-        if (known is null)
-        {
-            await RemoveFormerAsync(nodeId, address, isNative);
-        }
+        await RemoveFormerAsync(nodeId, address, isNative);
+        ConfChangeType type = isNative && AreOthersNative() ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
+        return await StoreAsync(type, NewId(), nodeId, address, isNative);
+    }
 
-        bool canLearn = isNative && AreOthersNative();
-        ulong id = known?.RaftId ?? NewId();
+    private async Task<RaftMember> StoreAsync(ConfChangeType type, ulong id, string nodeId, string address, bool isNative)
+    {
         var member = new RaftMember { RaftId = id, NodeId = nodeId, Addr = address };
-        ConfChangeType type = known is not null ? ConfChangeType.UpdateNode
-            : canLearn ? ConfChangeType.AddLearnerNode : ConfChangeType.AddNode;
         await AppendAsync("raft.add", new ConfChange(type, id, member.ToByteArray()));
         if (isNative)
         {
@@ -149,13 +151,7 @@ public sealed class ManagerMembership : IManagerMembership
         }
 
         return member;
-    });
-
-    /// <inheritdoc/>
-    public Task RemoveAsync(ulong id, bool force = false) => RunExclusiveAsync(() => RemoveMemberAsync(id, force));
-
-    /// <inheritdoc/>
-    public Task<bool> TransferLeadershipAsync() => RunExclusiveAsync(async () => await TransferLeadershipAsync(await _node.GetStatusAsync()));
+    }
 
     private async Task<bool> RemoveMemberAsync(ulong id, bool force)
     {
@@ -166,12 +162,12 @@ public sealed class ManagerMembership : IManagerMembership
 
         RaftStatus status = await _node.GetStatusAsync();
         bool isVoter = status.Configuration.Voters.Contains(id);
-        if (isVoter && status.Configuration.Voters.Count <= 1)
+        if (MembershipRules.IsLastVoter(status, id))
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, LastManager);
         }
 
-        bool keepsMajority = !isVoter || await HaveMajorityAsync(status, [.. status.Configuration.Voters.Except([id])], member);
+        bool keepsMajority = !isVoter || await KeepsMajorityAsync(status, ConfChangeType.RemoveNode, member);
         if (!keepsMajority && !force)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, NoQuorum);
@@ -208,9 +204,7 @@ public sealed class ManagerMembership : IManagerMembership
             return true;
         }
 
-        MemberStatus progress = status.Members.FirstOrDefault(m => m.Id == member.RaftId);
-        if (progress.Match == 0 || !progress.RecentActive || progress.Match + MaxMissingEntries < status.HardState.Commit
-            || !await HaveMajorityAsync(status, [.. status.Configuration.Voters, member.RaftId], member))
+        if (!MembershipRules.CanVote(status, member.RaftId, MaxMissingEntries) || !await KeepsMajorityAsync(status, ConfChangeType.AddNode, member))
         {
             return false;
         }
@@ -224,10 +218,10 @@ public sealed class ManagerMembership : IManagerMembership
         _members.All.All(m => m.RaftId == _node.Id || _members.Find(m.RaftId)?.Kind == RaftPeerKind.Native);
 
     // A manager that responded in the last election timeout can have lost its disk since then. So it must also store a new entry.
-    private async Task<bool> HaveMajorityAsync(RaftStatus status, ulong[] voters, RaftMember changed)
+    private async Task<bool> KeepsMajorityAsync(RaftStatus status, ConfChangeType change, RaftMember changed)
     {
-        int reachable = voters.Count(id => id == status.Id || status.Members.Any(m => m.Id == id && m.RecentActive));
-        if (2 * reachable <= voters.Length)
+        ulong[] voters = MembershipRules.VotersAfter(status, change, changed.RaftId);
+        if (!MembershipRules.IsMajorityActive(status, voters))
         {
             return false;
         }
@@ -239,9 +233,8 @@ public sealed class ManagerMembership : IManagerMembership
 
     private async Task<bool> TransferLeadershipAsync(RaftStatus status)
     {
-        MemberStatus next = status.Members.Where(m => m.Id != status.Id && m.RecentActive && !m.IsLearner)
-            .OrderByDescending(static m => m.Match).FirstOrDefault();
-        if (next.Id == 0 || !_writer.IsLeading)
+        ulong next = MembershipRules.FindSuccessor(status);
+        if (next == 0 || !_writer.IsLeading)
         {
             return false;
         }
@@ -258,7 +251,7 @@ public sealed class ManagerMembership : IManagerMembership
             }
 
             await _writer.DrainAsync();
-            _node.TransferLeadership(next.Id);
+            _node.TransferLeadership(next);
             bool inTime = true;
             using ITimer late = _mailbox.Time.CreateTimer(
                 _ =>
@@ -280,7 +273,7 @@ public sealed class ManagerMembership : IManagerMembership
 
     private async Task<ulong> AppendAsync(string name, ConfChange change)
     {
-        using var limit = new CancellationTokenSource(_options.ChangeTimeout, _mailbox.Time);
+        using var limit = new CancellationTokenSource(ChangeTimeout, _mailbox.Time);
         try
         {
             return await _writer.AppendAsync(name, change, limit.Token);
@@ -289,52 +282,7 @@ public sealed class ManagerMembership : IManagerMembership
         {
             throw new SwarmException(
                 SwarmErrorCode.OutcomeUnknown,
-                $"the membership change was not completed within {GoDuration.Format(_options.ChangeTimeout)}. It may still complete later");
-        }
-    }
-
-    // Connect with the node's own id. Several machines can share one address, for example behind NAT. Then another manager could respond at
-    // this address, and the group would get a member that no other member can reach. Returns false for a SwarmKit manager.
-    private async Task<bool> CheckReachableAsync(string nodeId, string address)
-    {
-        await using IRpcConnection connection = _connector.Connect(address, nodeId);
-        DateTime deadline = _mailbox.Time.GetUtcNow().UtcDateTime + _options.CallBackTimeout;
-        try
-        {
-            HealthCheckResponse answer = await new Health.HealthClient(connection.Invoker).CheckAsync(
-                new HealthCheckRequest { Service = HealthService.Raft }, deadline: deadline);
-            if (answer.Status != HealthCheckResponse.Types.ServingStatus.Serving)
-            {
-                throw new SwarmException(
-                    SwarmErrorCode.FailedPrecondition,
-                    $"the manager at {address} responds, but its Raft service is not ready ({answer.Status}). "
-                        + "Check the log of that manager");
-            }
-
-            Api.Ext.CapabilitiesResponse can = await new Api.Ext.Peer.PeerClient(connection.Invoker).CapabilitiesAsync(
-                new Api.Ext.CapabilitiesRequest(), deadline: deadline);
-            return can.Features.Contains(RaftTransportOptions.LinkFeature);
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
-        {
-            return false;
-        }
-        catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
-        {
-            // A busy machine can respond late. The new manager tries again if it receives this code.
-            throw new SwarmException(
-                SwarmErrorCode.DeadlineExceeded,
-                $"the new manager did not respond at {address} within {_options.CallBackTimeout.TotalSeconds:0.###} s. "
-                    + "Check that the other managers can reach this address",
-                e);
-        }
-        catch (RpcException e)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                $"the new manager cannot be reached at {address}: {RpcErrors.ToSwarmException(e).Message}. "
-                    + "Set an address that the other managers can reach",
-                e);
+                $"the membership change was not completed within {GoDuration.Format(ChangeTimeout)}. It may still complete later");
         }
     }
 
@@ -348,7 +296,7 @@ public sealed class ManagerMembership : IManagerMembership
         }
 
         RaftStatus status = await _node.GetStatusAsync();
-        if (former.RaftId == _node.Id || status.Members.Any(m => m.Id == former.RaftId && m.RecentActive)
+        if (former.RaftId == _node.Id || MembershipRules.IsActive(status, former.RaftId)
             || _writer.Committed.Get<Node>(former.NodeId) is { Status.State: not NodeStatus.Types.State.Down })
         {
             if (!isNative)
@@ -373,22 +321,8 @@ public sealed class ManagerMembership : IManagerMembership
     {
         RaftStatus status = await _node.GetStatusAsync();
         bool isNeeded = status.Configuration.Voters.Count <= 2 && status.Configuration.Voters.Contains(member.RaftId);
-        if (member.RaftId == _node.Id || isNeeded || !status.Members.Any(m => m.Id == member.RaftId && m.Match > 0))
-        {
-            return false;
-        }
-
-        await using IRpcConnection connection = _connector.Connect(address, member.NodeId);
-        try
-        {
-            await new Api.Raft.RaftClient(connection.Invoker).ResolveAddressAsync(
-                new ResolveAddressRequest { RaftId = member.RaftId }, deadline: _mailbox.Time.GetUtcNow().UtcDateTime + _options.CallBackTimeout);
-            return false;
-        }
-        catch (RpcException e)
-        {
-            return e.StatusCode == StatusCode.NotFound;
-        }
+        return member.RaftId != _node.Id && !isNeeded && status.Members.Any(m => m.Id == member.RaftId && m.Match > 0)
+            && await _probe.HasNoLogAsync(member, address);
     }
 
     private ulong NewId()

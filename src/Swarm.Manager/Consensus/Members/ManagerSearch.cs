@@ -30,6 +30,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
 
     // A member can be off for days. The cluster works without it.
     private static readonly TimeSpan MemberSearchInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MinLeaderSearchInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxLeaderSearchInterval = TimeSpan.FromSeconds(5);
     private readonly CancellationTokenSource _stopping = new();
@@ -41,11 +42,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private Task _searching = Task.CompletedTask;
 
     /// <summary>Starts to check whether the managers reach each other.</summary>
-    public void Start()
-    {
-        TimeSpan interval = consensus.Options.Membership.MemberCheckInterval;
-        _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, interval, interval);
-    }
+    public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, CheckInterval, CheckInterval);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
@@ -145,7 +142,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
         try
         {
             await using IRpcConnection connection = consensus.Connector.Connect(at, SwarmRoleNames.Manager);
-            DateTime deadline = mailbox.Time.GetUtcNow().UtcDateTime + consensus.Options.Membership.CallBackTimeout;
+            DateTime deadline = mailbox.Time.GetUtcNow().UtcDateTime + ManagerProbe.Timeout;
             var options = new CallOptions(deadline: deadline, cancellationToken: _stopping.Token);
             ExchangeResponse response = await new ManagerLocator.ManagerLocatorClient(connection.Invoker).ExchangeAsync(
                 new ExchangeRequest { RaftId = consensus.RaftId, Addr = address }, options);

@@ -14,6 +14,7 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class ManagerStatusUpdater : IAsyncDisposable
 {
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private readonly ManagerStatusList _statuses;
     private readonly ManagerConsensus _consensus;
     private readonly StoreWriter _writer;
@@ -37,8 +38,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     public void Start()
     {
         _leaders.Changed += OnChanged;
-        TimeSpan interval = _consensus.Options.Membership.MemberCheckInterval;
-        _timer = _mailbox.Time.CreateTimer(_ => _mailbox.Post(Check), null, TimeSpan.Zero, interval);
+        _timer = _mailbox.Time.CreateTimer(_ => _mailbox.Post(Check), null, TimeSpan.Zero, CheckInterval);
     }
 
     public ValueTask DisposeAsync()
@@ -88,7 +88,7 @@ internal sealed class ManagerStatusUpdater : IAsyncDisposable
     private Reachability GetReachability(RaftMember member, bool isLearner, RaftStatus? status)
     {
         bool isReachable = member.RaftId == _consensus.RaftId
-            || (status is null ? !_quorum.IsUnreachable(member.RaftId) : status.Members.Any(m => m.Id == member.RaftId && m.RecentActive));
+            || (status is null ? !_quorum.IsUnreachable(member.RaftId) : MembershipRules.IsActive(status, member.RaftId));
         return !isReachable ? Reachability.Unreachable : isLearner ? Reachability.Unknown : Reachability.Reachable;
     }
 }

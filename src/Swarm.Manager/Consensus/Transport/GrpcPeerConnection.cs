@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Rpc;
 
 namespace Swarm.Raft.Grpc;
@@ -34,7 +35,7 @@ internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer
         }
         else if (error is not (OperationCanceledException or InvalidOperationException or IOException or SwarmException))
         {
-            Transport.LogUnexpectedError(Peer, error);
+            ConsensusLog.Defect(Transport.Logger, Peer.NodeId, Peer.Address, error);
         }
     }
 }

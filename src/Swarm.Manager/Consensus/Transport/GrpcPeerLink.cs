@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Rpc;
 
 namespace Swarm.Raft.Grpc;
@@ -52,7 +53,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     internal void OnSignOfLife()
     {
         DateTimeOffset now = _owner.Mailbox.Time.GetUtcNow();
-        if (!_stop.IsCancellationRequested && now - _lastSign >= _owner.Options.MaxRetryDelay)
+        if (!_stop.IsCancellationRequested && now - _lastSign >= RaftTransportLimits.MaxRetryDelay)
         {
             _lastSign = now;
             using CancellationTokenSource pause = _pause;
@@ -105,14 +106,14 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
             arrived = await SnapshotSender.SendAsync(_connection.Invoker, message, open, _owner, stop.Token);
             if (arrived)
             {
-                _owner.SnapshotSent(Peer, message.Snapshot!.Index);
+                ConsensusLog.SnapshotSent(_owner.Logger, Peer.NodeId, Peer.Address, message.Snapshot!.Index);
             }
         }
         catch (Exception e)
         {
             if (_sending == stop)
             {
-                _owner.SnapshotFailed(Peer, e);
+                ConsensusLog.SnapshotNotSent(_owner.Logger, Peer.NodeId, Peer.Address, e.Message);
             }
         }
 
@@ -160,7 +161,7 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
     {
         if (_isDetecting)
         {
-            await _owner.DelayAsync(_owner.Options.RetryDelay, _stop.Token);
+            await _owner.DelayAsync(RaftTransportLimits.RetryDelay, _stop.Token);
             return;
         }
 
@@ -169,8 +170,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         {
             var client = new Api.Ext.Peer.PeerClient(_connection.Invoker);
             Api.Ext.CapabilitiesResponse can = await client.CapabilitiesAsync(
-                new Api.Ext.CapabilitiesRequest(), _connection.CreateCallOptions(_owner.Options.SendTimeout));
-            SetKind(can.Features.Contains(RaftTransportOptions.LinkFeature) ? RaftPeerKind.Native : RaftPeerKind.SwarmKit);
+                new Api.Ext.CapabilitiesRequest(), _connection.CreateCallOptions(RaftTransportLimits.SendTimeout));
+            SetKind(can.Features.Contains(RaftTransport.LinkFeature) ? RaftPeerKind.Native : RaftPeerKind.SwarmKit);
         }
         catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
         {
@@ -221,8 +222,8 @@ internal sealed class GrpcPeerLink : IAsyncDisposable
         _paused--;
     }
 
-    private static PeerQueue CreateQueue(RaftTransport owner) => new(
-        owner.Options.MaxQueued, new GrowingDelay(owner.Mailbox.Time, owner.Options.RetryDelay, owner.Options.MaxRetryDelay));
+    private static PeerQueue CreateQueue(RaftTransport owner) =>
+        new(new GrowingDelay(owner.Mailbox.Time, RaftTransportLimits.RetryDelay, RaftTransportLimits.MaxRetryDelay));
 
     /// <summary>
     /// Checks whether the member is healthy after a pre-vote. A very old member ignores pre-votes without an error. The only sign is that

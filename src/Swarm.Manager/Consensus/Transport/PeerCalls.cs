@@ -18,13 +18,13 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
     /// <exception cref="RpcException">The message could not be sent. Only if <paramref name="isOrdered"/> is true.</exception>
     public async Task SendNextAsync(PeerQueue queue, bool isOrdered)
     {
-        while (!isOrdered && _parallel >= peer.Transport.Options.MaxParallelCalls)
+        while (!isOrdered && _parallel >= RaftTransportLimits.MaxParallelCalls)
         {
             // Each call has a time limit, so this wait always ends.
             await (_ended ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
         }
 
-        if (!queue.TryTake(peer.Transport.Options.MaxBatchBytes, out RaftMessage message))
+        if (!queue.TryTake(out RaftMessage message))
         {
             return;
         }
@@ -60,7 +60,7 @@ internal sealed class PeerCalls(GrpcPeerConnection peer, Func<PeerQueue, Excepti
     private async Task SendAsync(RaftMessage message)
     {
         var envelope = new RaftEnvelope(new RaftMessageWire(message));
-        TimeSpan limit = peer.Transport.Options.LimitOf(PeerQueue.Size(message));
+        TimeSpan limit = RaftTransportLimits.SendTimeoutOf(PeerQueue.Size(message));
         try
         {
             using AsyncClientStreamingCall<RaftEnvelope, Api.StreamRaftMessageResponse> call =

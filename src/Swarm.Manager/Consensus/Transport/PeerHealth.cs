@@ -24,7 +24,7 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
     public async void Check(Func<bool> isNative)
     {
         DateTimeOffset now = peer.Transport.Mailbox.Time.GetUtcNow();
-        if (_isChecking || now - _checked < peer.Transport.Options.RetryDelay)
+        if (_isChecking || now - _checked < RaftTransportLimits.RetryDelay)
         {
             return;
         }
@@ -53,7 +53,7 @@ internal sealed class PeerHealth(GrpcPeerConnection peer)
         {
             var client = new Api.Health.HealthClient(peer.Invoker);
             Api.HealthCheckResponse answer = await client.CheckAsync(
-                new Api.HealthCheckRequest { Service = "Raft" }, peer.CreateCallOptions(peer.Transport.Options.HealthTimeout));
+                new Api.HealthCheckRequest { Service = "Raft" }, peer.CreateCallOptions(RaftTransportLimits.HealthTimeout));
             return answer.Status == Api.HealthCheckResponse.Types.ServingStatus.Serving;
         }
         catch (Exception e)

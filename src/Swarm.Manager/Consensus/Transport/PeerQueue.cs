@@ -8,9 +8,8 @@ namespace Swarm.Raft.Grpc;
 /// Messages that wait for one member. The work queues of the local member add them, and the mailbox of the transport removes them. The
 /// number is limited. Thread-safe.
 /// </summary>
-/// <param name="max">The maximum number of messages.</param>
 /// <param name="retry">The delay after messages of this queue could not be sent. Used only in the mailbox of the transport.</param>
-internal sealed class PeerQueue(int max, GrowingDelay retry)
+internal sealed class PeerQueue(GrowingDelay retry)
 {
     // The approximate size of the other fields.
     private const int MessageOverhead = 64;
@@ -26,7 +25,7 @@ internal sealed class PeerQueue(int max, GrowingDelay retry)
         TaskCompletionSource? waiter;
         lock (_gate)
         {
-            if (_messages.Count >= max)
+            if (_messages.Count >= RaftTransportLimits.MaxQueued)
             {
                 return false;
             }
@@ -63,7 +62,7 @@ internal sealed class PeerQueue(int max, GrowingDelay retry)
     }
 
     /// <summary>Takes the next message. Consecutive messages with entries are combined into one, up to a maximum size.</summary>
-    internal bool TryTake(int maxBytes, out RaftMessage message)
+    internal bool TryTake(out RaftMessage message)
     {
         lock (_gate)
         {
@@ -74,7 +73,7 @@ internal sealed class PeerQueue(int max, GrowingDelay retry)
 
             if (message.Type == MessageType.MsgApp && _messages.TryPeek(out RaftMessage next) && Follows(next, message))
             {
-                message = TakeAppends(message, maxBytes);
+                message = TakeAppends(message);
             }
 
             return true;
@@ -82,7 +81,7 @@ internal sealed class PeerQueue(int max, GrowingDelay retry)
     }
 
     /// <summary>Takes the waiting messages, up to a maximum size; null if there are none.</summary>
-    internal RaftEnvelope? TakeBatch(int maxBytes, out long bytes)
+    internal RaftEnvelope? TakeBatch(out long bytes)
     {
         RaftEnvelope? batch = null;
         bytes = 0;
@@ -91,7 +90,7 @@ internal sealed class PeerQueue(int max, GrowingDelay retry)
             while (_messages.TryPeek(out RaftMessage message))
             {
                 long more = Size(message);
-                if (batch is not null && bytes + more > maxBytes)
+                if (batch is not null && bytes + more > RaftTransportLimits.MaxBatchBytes)
                 {
                     break;
                 }
@@ -113,12 +112,12 @@ internal sealed class PeerQueue(int max, GrowingDelay retry)
     }
 
     // The caller holds the lock.
-    private RaftMessage TakeAppends(RaftMessage first, int maxBytes)
+    private RaftMessage TakeAppends(RaftMessage first)
     {
         long bytes = Size(first);
         List<LogEntry> entries = [.. first.Entries.Span];
         RaftMessage last = first;
-        while (_messages.TryPeek(out RaftMessage next) && Follows(next, last) && (bytes += Size(next)) <= maxBytes)
+        while (_messages.TryPeek(out RaftMessage next) && Follows(next, last) && (bytes += Size(next)) <= RaftTransportLimits.MaxBatchBytes)
         {
             last = _messages.Dequeue();
             entries.AddRange(last.Entries.Span);

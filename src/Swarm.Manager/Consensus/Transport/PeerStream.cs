@@ -18,7 +18,6 @@ internal sealed class PeerStream
     /// <exception cref="RpcException">The stream broke.</exception>
     public static async Task SendAsync(GrpcPeerConnection peer, PeerQueue queue)
     {
-        RaftTransportOptions options = peer.Transport.Options;
         int generation = peer.Connection.Generation;
         using AsyncDuplexStreamingCall<RaftEnvelope, Api.Ext.RaftBatchTaken> call =
             peer.Invoker.AsyncDuplexStreamingCall(RaftMethods.Link, null, new CallOptions(cancellationToken: peer.Stop));
@@ -32,19 +31,19 @@ internal sealed class PeerStream
             if (peer.Connection.Generation != generation)
             {
                 // The next stream uses another connection, and its messages could overtake this stream. So complete this stream first.
-                late.Change(options.SendTimeout, Timeout.InfiniteTimeSpan);
+                late.Change(RaftTransportLimits.SendTimeout, Timeout.InfiniteTimeSpan);
                 await call.RequestStream.CompleteAsync();
                 await stream._ended.Task;
                 return;
             }
 
-            if (queue.TakeBatch(options.MaxBatchBytes, out long bytes) is not { } batch)
+            if (queue.TakeBatch(out long bytes) is not { } batch)
             {
                 await queue.WaitAsync();
                 continue;
             }
 
-            late.Change(options.LimitOf(bytes), Timeout.InfiniteTimeSpan);
+            late.Change(RaftTransportLimits.SendTimeoutOf(bytes), Timeout.InfiniteTimeSpan);
             await call.RequestStream.WriteAsync(batch, CancellationToken.None);
             late.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }

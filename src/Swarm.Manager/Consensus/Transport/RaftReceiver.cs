@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Raft.Grpc.Wire;
 using Swarm.Rpc;
 
@@ -126,7 +127,7 @@ public sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transpor
         }
         while (await chunks.MoveNext(context.CancellationToken));
         incoming.Complete();
-        transport.SnapshotReceived(first.From, snapshot.Index);
+        ConsensusLog.SnapshotReceived(transport.Logger, transport.Peers.Find(first.From)?.NodeId ?? $"{first.From:x}", snapshot.Index);
     }
 
     private RaftNode Member() =>
@@ -154,6 +155,7 @@ public sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transpor
             throw new SwarmException(SwarmErrorCode.PermissionDenied, $"member {message.From:x} is not node {caller.NodeId}");
         }
     }
+
     private bool IsFromMember(ServerCallContext context)
     {
         if (context.GetCaller() is not { IsLocal: false, ForwardedBy.Length: 0 } caller)

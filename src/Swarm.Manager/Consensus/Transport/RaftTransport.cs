@@ -2,6 +2,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Security;
 
@@ -13,12 +14,14 @@ namespace Swarm.Raft.Grpc;
 /// </summary>
 public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 {
+    /// <summary>The name of the feature that shows that a member supports the streams of this transport.</summary>
+    public const string LinkFeature = "raft-link";
+
     // A removed member usually learns of its removal within seconds, and stops. It can start again later.
     private static readonly TimeSpan RemovalTime = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(30);
 
     private readonly IRpcConnector _connector;
-    private readonly ILogger _logger;
     private readonly Lock _gate = new();
     private readonly Dictionary<ulong, GrpcPeerLink> _links = [];
 
@@ -33,28 +36,18 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     /// <param name="mailbox">Runs the transport, and supplies its clock.</param>
     /// <param name="disk">Reads the chunks of snapshots. Use a separate mailbox, so that a slow disk does not delay messages to other
     /// members.</param>
-    /// <param name="options">The options. Null: the defaults.</param>
     /// <param name="logger">Receives log messages. Null: no log.</param>
-    /// <exception cref="ArgumentException">An option is out of range.</exception>
-    public RaftTransport(
-        IRaftPeerResolver peers,
-        IRpcConnector connector,
-        Mailbox mailbox,
-        Mailbox disk,
-        RaftTransportOptions? options = null,
-        ILogger? logger = null)
+    public RaftTransport(IRaftPeerResolver peers, IRpcConnector connector, Mailbox mailbox, Mailbox disk, ILogger? logger = null)
     {
         ArgumentNullException.ThrowIfNull(peers);
         ArgumentNullException.ThrowIfNull(connector);
         ArgumentNullException.ThrowIfNull(mailbox);
         ArgumentNullException.ThrowIfNull(disk);
-        Options = options ?? new RaftTransportOptions();
-        Options.Validate();
         Peers = peers;
         Mailbox = mailbox;
         Disk = disk;
         _connector = connector;
-        _logger = logger ?? NullLogger.Instance;
+        Logger = logger ?? NullLogger.Instance;
     }
 
     internal IRaftPeerResolver Peers { get; }
@@ -63,7 +56,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 
     internal Mailbox Disk { get; }
 
-    internal RaftTransportOptions Options { get; }
+    internal ILogger Logger { get; }
 
     internal RaftNode Node => _node ?? throw new InvalidOperationException("Call Attach before the transport is used.");
 
@@ -165,7 +158,7 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             }
         }
 
-        RaftLog.OtherCluster(_logger, nodeId);
+        ConsensusLog.OtherCluster(Logger, nodeId);
     }
 
     /// <summary>Called for each batch of messages from a member. Thread-safe.</summary>
@@ -182,16 +175,6 @@ public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
             Mailbox.Post(link.OnSignOfLife);
         }
     }
-
-    internal void SnapshotFailed(RaftPeer peer, Exception error) =>
-        RaftLog.SnapshotNotSent(_logger, peer.NodeId, peer.Address, error.Message);
-
-    internal void SnapshotSent(RaftPeer peer, ulong index) => RaftLog.SnapshotSent(_logger, peer.NodeId, peer.Address, index);
-
-    internal void SnapshotReceived(ulong from, ulong index) =>
-        RaftLog.SnapshotReceived(_logger, Peers.Find(from)?.NodeId ?? $"{from:x}", index);
-
-    internal void LogUnexpectedError(RaftPeer peer, Exception error) => RaftLog.Defect(_logger, peer.NodeId, peer.Address, error);
 
     internal async Task DelayAsync(TimeSpan pause, CancellationToken stop)
     {

@@ -33,14 +33,13 @@ internal static class SnapshotSender
 
     private static async Task SendAsync(CallInvoker invoker, RaftMessage message, Stream content, RaftTransport owner, CancellationToken stop)
     {
-        RaftTransportOptions options = owner.Options;
         using AsyncClientStreamingCall<RaftEnvelope, Api.StreamRaftMessageResponse> call =
             invoker.AsyncClientStreamingCall(RaftMethods.Stream, null, new CallOptions(cancellationToken: stop));
         using ITimer late = owner.Mailbox.Time.CreateTimer(
-            static call => ((IDisposable)call!).Dispose(), call, options.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
+            static call => ((IDisposable)call!).Dispose(), call, RaftTransportLimits.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
 
         // Only one chunk is in memory at a time. The write copies it, so the buffer can be reused.
-        byte[] chunk = new byte[options.SnapshotChunkBytes];
+        byte[] chunk = new byte[RaftTransportLimits.SnapshotChunkBytes];
         for (bool sent = false; ; sent = true)
         {
             int length = await owner.Disk.InvokeAsync(() => content.ReadAtLeast(chunk, chunk.Length, throwOnEndOfStream: false));
@@ -50,11 +49,11 @@ internal static class SnapshotSender
             }
 
             // Only each chunk has a time limit. A large snapshot can take long, as long as it makes progress.
-            late.Change(options.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
+            late.Change(RaftTransportLimits.SnapshotChunkTimeout, Timeout.InfiniteTimeSpan);
             await call.RequestStream.WriteAsync(new RaftEnvelope(new RaftMessageWire(message, chunk.AsMemory(0, length))), CancellationToken.None);
         }
 
-        late.Change(options.SnapshotEndTimeout, Timeout.InfiniteTimeSpan);
+        late.Change(RaftTransportLimits.SnapshotEndTimeout, Timeout.InfiniteTimeSpan);
         await call.RequestStream.CompleteAsync();
         await call.ResponseAsync;
     }

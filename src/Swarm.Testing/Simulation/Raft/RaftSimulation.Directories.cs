@@ -12,7 +12,6 @@ namespace Swarm.Simulation;
 public sealed partial class RaftSimulation
 {
     private const string Directory = "/raft";
-    private const ulong MaxMissingEntries = 100;
     private readonly SortedDictionary<ulong, string> _configured = [];
     private readonly SortedDictionary<ulong, ulong> _configuredIds = [];
 
@@ -249,7 +248,7 @@ public sealed partial class RaftSimulation
 
             ulong[] lost = FindLost(member, asked.Result.Configuration);
             if ((lost.Length > 0 || asked.Result.Configuration.IsMember(member.Id))
-                && MemberStart.Replace(asked.Result, member.Id, lost, MaxMissingEntries, default) is { } change)
+                && MembershipRules.Replace(asked.Result, member.Id, lost, default) is { } change)
             {
                 _ = node.ChangeMembersAsync(change);
             }

@@ -67,7 +67,7 @@ public sealed class PeerLinkTests
         })];
         group.Members[1].Transport.Send(answers);
         group.Until(() => notes.Calls == Count);
-        Assert.Equal(new RaftTransportOptions().MaxParallelCalls, notes.MostAtOnce);
+        Assert.Equal(RaftTransportLimits.MaxParallelCalls, notes.MostAtOnce);
     }
 
     [Fact]

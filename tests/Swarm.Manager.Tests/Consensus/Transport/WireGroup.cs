@@ -173,7 +173,7 @@ internal sealed class WireGroup
     internal sealed class AbleService : Api.Ext.Peer.PeerBase
     {
         public override Task<Api.Ext.CapabilitiesResponse> Capabilities(Api.Ext.CapabilitiesRequest request, ServerCallContext context) =>
-            Task.FromResult(new Api.Ext.CapabilitiesResponse { Features = { RaftTransportOptions.LinkFeature } });
+            Task.FromResult(new Api.Ext.CapabilitiesResponse { Features = { RaftTransport.LinkFeature } });
     }
 
     private sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue

@@ -15,8 +15,8 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
         ContextTag = (12 << 3) | 2;
 
     private readonly RaftMessage _written;
-    private readonly SnapshotWire? _snapshot;
-    private SnapshotWire? _readSnapshot;
+    private readonly Api.Raftpb.Snapshot? _snapshot;
+    private Api.Raftpb.Snapshot? _readSnapshot;
     private EntryWire? _entry;
     private LogEntry[] _entries = [];
     private int _entryCount;
@@ -32,13 +32,13 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
     internal RaftMessageWire(in RaftMessage message, ReadOnlyMemory<byte> snapshotData = default)
     {
         _written = message;
-        _snapshot = message.Snapshot is { } snapshot ? new SnapshotWire { Metadata = snapshot, Data = snapshotData } : null;
+        _snapshot = message.Snapshot is { } snapshot ? ToWire(snapshot, snapshotData) : null;
     }
 
     public override MessageDescriptor Descriptor => Api.Raftpb.Message.Descriptor;
 
     /// <summary>Gets the snapshot chunk that was read with the message.</summary>
-    internal ReadOnlyMemory<byte> SnapshotData => _readSnapshot?.Data ?? default;
+    internal ReadOnlyMemory<byte> SnapshotData => _readSnapshot?.Data.Memory ?? default;
 
     /// <summary>Gets the message that was read.</summary>
     internal RaftMessage ToMessage() => new()
@@ -51,7 +51,7 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
         Index = _index,
         Entries = _entries.AsMemory(0, _entryCount),
         Commit = _commit,
-        Snapshot = _readSnapshot is { IsEmpty: false } ? _readSnapshot.Metadata : null,
+        Snapshot = _readSnapshot is null ? null : FromWire(_readSnapshot),
         Reject = _reject,
         RejectHint = _rejectHint,
         Context = _context,
@@ -139,7 +139,7 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
                     _commit = input.ReadUInt64();
                     break;
                 case SnapshotTag:
-                    input.ReadMessage(_readSnapshot ??= new SnapshotWire());
+                    input.ReadMessage(_readSnapshot ??= new Api.Raftpb.Snapshot());
                     break;
                 case RejectTag:
                     _reject = input.ReadBool();
@@ -167,6 +167,44 @@ internal sealed class RaftMessageWire : WireMessage<RaftMessageWire>
         }
 
         _entries[_entryCount++] = _entry.Take();
+    }
+
+    // Snapshots are rare, so they use the generated messages.
+    private static Api.Raftpb.Snapshot ToWire(SnapshotMetadata snapshot, ReadOnlyMemory<byte> data)
+    {
+        ConfState from = snapshot.Configuration;
+        var members = new Api.Raftpb.ConfState
+        {
+            Voters = { from.Voters }, Learners = { from.Learners }, VotersOutgoing = { from.VotersOutgoing }, LearnersNext = { from.LearnersNext },
+        };
+        var wire = new Api.Raftpb.Snapshot { Metadata = new() { ConfState = members, Index = snapshot.Index, Term = snapshot.Term } };
+
+        // In proto2, a field that was set is also written if it is empty.
+        if (from.AutoLeave)
+        {
+            members.AutoLeave = true;
+        }
+
+        if (!data.IsEmpty)
+        {
+            wire.Data = UnsafeByteOperations.UnsafeWrap(data);
+        }
+
+        return wire;
+    }
+
+    // Returns null for an empty snapshot, which some members send with every message.
+    private static SnapshotMetadata? FromWire(Api.Raftpb.Snapshot wire)
+    {
+        Api.Raftpb.SnapshotMetadata metadata = wire.Metadata ?? new();
+        if (metadata.Index == 0 && wire.Data.IsEmpty)
+        {
+            return null;
+        }
+
+        Api.Raftpb.ConfState members = metadata.ConfState ?? new();
+        return new SnapshotMetadata(
+            metadata.Index, metadata.Term, new ConfState(members.Voters, members.Learners, members.VotersOutgoing, members.LearnersNext, members.AutoLeave));
     }
 
     private static int Number(ulong value) => value == 0 ? 0 : 1 + CodedOutputStream.ComputeUInt64Size(value);

@@ -83,10 +83,12 @@ public sealed class RaftMessageWireTests
     [Fact]
     public void Read_PackedIds_AreRead()
     {
-        var state = new ConfStateWire();
-        state.MergeFrom(new byte[] { 0x0a, 3, 1, 2, 3, 0x12, 1, 9 });
-        Assert.Equal([1UL, 2, 3], state.ToState().Voters);
-        Assert.Equal([9UL], state.ToState().Learners);
+        // The field of the snapshot, its metadata with index 1, and the members.
+        var message = new RaftMessageWire();
+        message.MergeFrom(new byte[] { 0x4a, 14, 0x12, 12, 0x10, 1, 0x0a, 8, 0x0a, 3, 1, 2, 3, 0x12, 1, 9 });
+        ConfState state = message.ToMessage().Snapshot!.Configuration;
+        Assert.Equal([1UL, 2, 3], state.Voters);
+        Assert.Equal([9UL], state.Learners);
     }
 
     [Fact]

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Raft.Grpc;
+using Swarm.Rpc;
+
+namespace Swarm.Manager;
+
+/// <summary>Calls a manager that wants to join, at the address that it reported.</summary>
+/// <remarks>
+/// The connection requires the node's own id. Several machines can share one address, for example behind NAT. Then another manager could respond
+/// at this address, and the group would get a member that no other member can reach.
+/// </remarks>
+internal sealed class ManagerProbe(IRpcConnector connector, TimeProvider time)
+{
+    /// <summary>The maximum time to reach a manager at an address, as in SwarmKit.</summary>
+    public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+
+    private DateTime Deadline => time.GetUtcNow().UtcDateTime + Timeout;
+
+    /// <summary>Checks that the manager is reachable and ready. Returns false for a SwarmKit manager.</summary>
+    /// <exception cref="SwarmException">The manager is not reachable, or not ready.</exception>
+    public async Task<bool> IsNativeAsync(string nodeId, string address)
+    {
+        await using IRpcConnection connection = connector.Connect(address, nodeId);
+        DateTime deadline = Deadline;
+        try
+        {
+            HealthCheckResponse answer = await new Health.HealthClient(connection.Invoker).CheckAsync(
+                new HealthCheckRequest { Service = HealthService.Raft }, deadline: deadline);
+            if (answer.Status != HealthCheckResponse.Types.ServingStatus.Serving)
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"the manager at {address} responds, but its Raft service is not ready ({answer.Status}). "
+                        + "Check the log of that manager");
+            }
+
+            Api.Ext.CapabilitiesResponse can = await new Api.Ext.Peer.PeerClient(connection.Invoker).CapabilitiesAsync(
+                new Api.Ext.CapabilitiesRequest(), deadline: deadline);
+            return can.Features.Contains(RaftTransport.LinkFeature);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            return false;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.DeadlineExceeded)
+        {
+            // A busy machine can respond late. The new manager tries again if it receives this code.
+            throw new SwarmException(
+                SwarmErrorCode.DeadlineExceeded,
+                $"the new manager did not respond at {address} within {Timeout.TotalSeconds:0.###} s. "
+                    + "Check that the other managers can reach this address",
+                e);
+        }
+        catch (RpcException e)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the new manager cannot be reached at {address}: {RpcErrors.ToSwarmException(e).Message}. "
+                    + "Set an address that the other managers can reach",
+                e);
+        }
+    }
+
+    /// <summary>Returns whether the manager of a member responds, but does not know its own Raft id.</summary>
+    public async Task<bool> HasNoLogAsync(RaftMember member, string address)
+    {
+        await using IRpcConnection connection = connector.Connect(address, member.NodeId);
+        try
+        {
+            await new Api.Raft.RaftClient(connection.Invoker).ResolveAddressAsync(new ResolveAddressRequest { RaftId = member.RaftId }, deadline: Deadline);
+            return false;
+        }
+        catch (RpcException e)
+        {
+            return e.StatusCode == StatusCode.NotFound;
+        }
+    }
+}
