@@ -13,17 +13,4 @@ public sealed class RaftStateException : Exception
         : base(message)
     {
     }
-
-    /// <summary>Creates the exception without a message.</summary>
-    public RaftStateException()
-    {
-    }
-
-    /// <summary>Creates the exception with its cause.</summary>
-    /// <param name="message">The contradiction.</param>
-    /// <param name="innerException">The cause.</param>
-    public RaftStateException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
 }

@@ -2,19 +2,35 @@
 namespace Swarm.Raft;
 
 /// <summary>The status of a member at one moment. Immutable.</summary>
-/// <param name="Id">The id of the member.</param>
-/// <param name="HardState">The term, the vote and the commit index.</param>
-/// <param name="SoftState">The leader and the role.</param>
-/// <param name="FirstIndex">The first entry in the log.</param>
-/// <param name="LastIndex">The last entry in the log.</param>
-/// <param name="Applied">The last applied entry.</param>
-/// <param name="Configuration">The members.</param>
-/// <param name="TransferTarget">The id of the member that shall become the leader; 0 if no transfer is in progress.</param>
-/// <param name="Members">On a leader: its information about each member, by id. Otherwise empty.</param>
-public sealed record RaftStatus(
-    ulong Id, HardState HardState, SoftState SoftState, ulong FirstIndex, ulong LastIndex, ulong Applied, ConfState Configuration,
-    ulong TransferTarget, IReadOnlyList<MemberStatus> Members)
+public sealed class RaftStatus
 {
+    /// <summary>Gets the id of the member.</summary>
+    public ulong Id { get; internal init; }
+
+    /// <summary>Gets the term, the vote and the commit index.</summary>
+    public HardState HardState { get; internal init; }
+
+    /// <summary>Gets the leader and the role.</summary>
+    public SoftState SoftState { get; internal init; }
+
+    /// <summary>Gets the first entry in the log.</summary>
+    public ulong FirstIndex { get; internal init; }
+
+    /// <summary>Gets the last entry in the log.</summary>
+    public ulong LastIndex { get; internal init; }
+
+    /// <summary>Gets the last applied entry.</summary>
+    public ulong Applied { get; internal init; }
+
+    /// <summary>Gets the members.</summary>
+    public ConfState Configuration { get; internal init; } = ConfState.Empty;
+
+    /// <summary>Gets the id of the member that shall become the leader; 0 if no transfer is in progress.</summary>
+    public ulong TransferTarget { get; internal init; }
+
+    /// <summary>Gets the information of a leader about each member, by id. Empty on other members.</summary>
+    public IReadOnlyList<MemberStatus> Members { get; internal init; } = [];
+
     /// <summary>Gets the term of the last entry in the log.</summary>
     internal ulong LastTerm { get; init; }
 }

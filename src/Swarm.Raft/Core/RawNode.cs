@@ -56,9 +56,12 @@ public sealed class RawNode
     public ConfState Configuration => _machine.Tracker.Configuration;
 
     /// <summary>Gets the complete status of the member: a new object for each call.</summary>
-    public RaftStatus Status => new(
-        _machine.Id, _machine.HardState, _machine.SoftState, _machine.Log.FirstIndex, _machine.Log.LastIndex, _machine.Log.Applied,
-        Configuration, _machine.TransferTarget, Role == RaftRole.Leader ? MemberStatuses() : []) { LastTerm = _machine.Log.LastTerm };
+    public RaftStatus Status => new()
+    {
+        Id = _machine.Id, HardState = _machine.HardState, SoftState = _machine.SoftState, Configuration = Configuration,
+        FirstIndex = _machine.Log.FirstIndex, LastIndex = LastIndex, LastTerm = _machine.Log.LastTerm, Applied = _machine.Log.Applied,
+        TransferTarget = _machine.TransferTarget, Members = Role == RaftRole.Leader ? MemberStatuses() : [],
+    };
 
     /// <summary>
     /// Gets whether the program should create a new snapshot. True on a leader if a new member needs a snapshot, but the
@@ -307,8 +310,11 @@ public sealed class RawNode
         for (int i = 0; i < statuses.Length; i++)
         {
             Progress member = _machine.Tracker.Members[i];
-            statuses[i] = new MemberStatus(
-                member.Id, member.Match, member.Next, member.State, member.RecentActive || member.WasActive, Configuration.IsLearner(member.Id));
+            statuses[i] = new MemberStatus
+            {
+                Id = member.Id, Match = member.Match, Next = member.Next, State = member.State,
+                RecentActive = member.RecentActive || member.WasActive, IsLearner = Configuration.IsLearner(member.Id),
+            };
         }
 
         return statuses;

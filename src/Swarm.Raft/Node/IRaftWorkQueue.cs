@@ -3,7 +3,8 @@ namespace Swarm.Raft;
 
 /// <summary>
 /// Runs one piece of work at a time, in the order of the calls to <see cref="Post"/>. A <see cref="RaftNode"/> uses four queues: decide,
-/// write, apply, and write snapshots. Programs use <see cref="RaftWorkQueue"/>. A simulation runs the queues of all members in one loop.
+/// write, apply, and write snapshots. Programs use <see cref="RaftWorkQueues.OfThreads"/>. A simulation runs the queues of all members in one
+/// loop.
 /// </summary>
 public interface IRaftWorkQueue
 {

@@ -4,7 +4,7 @@ namespace Swarm.Raft;
 #pragma warning disable RS0030 // This I/O adapter runs work on threads.
 
 /// <summary>A work queue on the thread pool, or on its own thread for work that blocks on a disk. Thread-safe.</summary>
-public sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
+internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly Queue<Action> _work = new();

@@ -27,35 +27,15 @@ public sealed class LogCorruptedException : IOException
         Remedy = remedy ?? RestoreOrRejoin;
     }
 
-    /// <summary>Creates the exception without a message.</summary>
-    public LogCorruptedException()
-    {
-    }
-
-    /// <summary>Creates the exception with a message.</summary>
-    /// <param name="message">The message.</param>
-    public LogCorruptedException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates the exception with a message and a cause.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="innerException">The cause.</param>
-    public LogCorruptedException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-
     /// <summary>Gets the file.</summary>
-    public string File { get; } = "";
+    public string File { get; }
 
     /// <summary>Gets the position in the file, in bytes.</summary>
     public long Offset { get; }
 
     /// <summary>Gets the damage at this position.</summary>
-    public string Finding { get; } = "";
+    internal string Finding { get; }
 
     /// <summary>Gets the text that says what the operator must do.</summary>
-    public string Remedy { get; } = "";
+    internal string Remedy { get; }
 }

@@ -29,37 +29,17 @@ public sealed class LogIOException : IOException
         ErrorNumber = errorNumber;
     }
 
-    /// <summary>Creates the exception without a message.</summary>
-    public LogIOException()
-    {
-    }
-
-    /// <summary>Creates the exception with a message.</summary>
-    /// <param name="message">The message.</param>
-    public LogIOException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates the exception with a message and a cause.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="innerException">The cause.</param>
-    public LogIOException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-
     /// <summary>Gets the operation that failed.</summary>
     public DiskOperation Operation { get; }
 
     /// <summary>Gets the file or directory.</summary>
-    public string File { get; } = "";
+    public string File { get; }
 
     /// <summary>Gets the position in the file, in bytes; 0 if the operation has no position.</summary>
     public long Offset { get; }
 
     /// <summary>Gets the error message of the system, for example "No space left on device".</summary>
-    public string Reason { get; } = "";
+    public string Reason { get; }
 
     /// <summary>Gets the error number of the system (errno), for example 28 for ENOSPC and 5 for EIO; 0 if it is unknown.</summary>
     public int ErrorNumber { get; }

@@ -21,28 +21,8 @@ public sealed class LogKeyException : IOException
         KeyId = keyId;
     }
 
-    /// <summary>Creates the exception without a message.</summary>
-    public LogKeyException()
-    {
-    }
-
-    /// <summary>Creates the exception with a message.</summary>
-    /// <param name="message">The message.</param>
-    public LogKeyException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates the exception with a message and a cause.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="innerException">The cause.</param>
-    public LogKeyException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-
     /// <summary>Gets the file.</summary>
-    public string File { get; } = "";
+    public string File { get; }
 
     /// <summary>Gets the position in the file, in bytes.</summary>
     public long Offset { get; }

@@ -258,7 +258,7 @@ public sealed partial class RaftDisk : IDisposable
     }
 
     /// <summary>Gets whether <see cref="Maintain"/> has work to do.</summary>
-    public bool HasPendingMaintenance => _log.Preparer.Bytes != _log.Preparer.TargetBytes || _deletions.Count > 0;
+    internal bool HasPendingMaintenance => _log.Preparer.Bytes != _log.Preparer.TargetBytes || _deletions.Count > 0;
 
     /// <summary>
     /// Does a small amount of maintenance: it deletes one unnecessary file, or prepares up to 1 MiB of the next segment. Call this method

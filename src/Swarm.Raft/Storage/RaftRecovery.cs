@@ -35,12 +35,12 @@ public sealed class RaftRecovery
     public long TruncatedOffset { get; internal init; }
 
     /// <summary>Gets the size of the truncated data in bytes.</summary>
-    public long TruncatedBytes { get; internal init; }
+    internal long TruncatedBytes { get; init; }
 
     /// <summary>
     /// Gets the number of entries in the truncated data. It contains only entries that can still be recognized, so it can be too small.
     /// </summary>
-    public int TruncatedEntries { get; internal init; }
+    internal int TruncatedEntries { get; init; }
 
     /// <summary>
     /// Gets the error of a damaged latest snapshot that was replaced by an older snapshot and the log

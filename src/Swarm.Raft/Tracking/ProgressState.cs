@@ -2,7 +2,7 @@
 namespace Swarm.Raft;
 
 /// <summary>The way in which the leader sends entries to a member.</summary>
-public enum ProgressState : byte
+internal enum ProgressState : byte
 {
     /// <summary>The leader does not know which entries match. It sends one message and waits for the response.</summary>
     Probe,

@@ -10,10 +10,9 @@ namespace Swarm.Raft;
 internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
 {
     private const int BatchBytes = 256 * 1024;
-    private readonly Channel<RaftMessage> _queue =
-        Channel.CreateBounded<RaftMessage>(new BoundedChannelOptions(owner.Options.MaxQueued) { SingleReader = true });
-
+    private const int MaxQueued = 4096;
     private const int MaxDelays = 20;
+    private readonly Channel<RaftMessage> _queue = Channel.CreateBounded<RaftMessage>(new BoundedChannelOptions(MaxQueued) { SingleReader = true });
     private volatile bool _failed;
 
     /// <summary>Returns true if the last attempt to connect failed. Thread-safe.</summary>
@@ -55,7 +54,7 @@ internal sealed class TcpPeerLink(TcpRaftTransport owner, ulong id)
                 }
 
                 failures = Math.Min(failures + 1, MaxDelays);
-                await Task.Delay(failures * owner.Options.RetryDelay, TimeProvider.System, stop);
+                await Task.Delay(failures * TcpRaftTransport.RetryDelay, TimeProvider.System, stop);
             }
         }
     }

@@ -44,7 +44,7 @@ public sealed partial class TcpRaftTransport
             try
             {
                 Socket caller = await listener.AcceptAsync(stop);
-                if (Interlocked.Increment(ref _connections) <= Options.MaxConnections)
+                if (Interlocked.Increment(ref _connections) <= MaxConnections)
                 {
                     Run(stop => ServeAsync(caller, stop));
                     continue;
@@ -57,7 +57,7 @@ public sealed partial class TcpRaftTransport
             {
                 // For example, the process has too many open files. Other connections may close soon.
                 Report($"Cannot accept a connection from another member: {e.Message}");
-                await Task.Delay(Options.RetryDelay, TimeProvider.System, stop);
+                await Task.Delay(RetryDelay, TimeProvider.System, stop);
             }
         }
     }
@@ -164,7 +164,7 @@ public sealed partial class TcpRaftTransport
             }
 
             bool isNews = _rejections.GetValueOrDefault(member) != rejection;
-            if (_rejections.Count < Options.MaxConnections || _rejections.ContainsKey(member))
+            if (_rejections.Count < MaxConnections || _rejections.ContainsKey(member))
             {
                 _rejections[member] = rejection;
             }
@@ -177,7 +177,7 @@ public sealed partial class TcpRaftTransport
     {
         lock (_gate)
         {
-            if (hello.Address.Length > 0 && (_reported.ContainsKey(hello.From) || _reported.Count < Options.MaxConnections))
+            if (hello.Address.Length > 0 && (_reported.ContainsKey(hello.From) || _reported.Count < MaxConnections))
             {
                 _reported[hello.From] = hello.Address;
             }

@@ -8,7 +8,7 @@ public sealed partial class TcpRaftTransport
 
     /// <summary>
     /// Sends a request to another member, which responds with its <see cref="TcpRaftTransportOptions.OnRequest"/>. The request is sent at
-    /// most once.
+    /// most once. Up to 32 requests run at the same time, and further calls wait.
     /// </summary>
     /// <param name="member">The id of the member.</param>
     /// <param name="request">The request: any data of up to <see cref="TcpRaftTransportOptions.MaxMessageBytes"/> bytes.</param>

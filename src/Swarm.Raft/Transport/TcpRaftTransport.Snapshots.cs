@@ -5,6 +5,9 @@ namespace Swarm.Raft;
 public sealed partial class TcpRaftTransport
 {
     private const int ChunkBytes = 256 * 1024;
+
+    // The time in which the receiver must make a snapshot durable, after its last chunk.
+    private static readonly TimeSpan SnapshotEndTimeout = TimeSpan.FromSeconds(60);
     private readonly Dictionary<ulong, CancellationTokenSource> _sending = [];
 
     /// <inheritdoc/>
@@ -66,7 +69,7 @@ public sealed partial class TcpRaftTransport
         }
         while (read > 0);
 
-        limit.CancelAfter(Options.SnapshotEndTimeout);
+        limit.CancelAfter(SnapshotEndTimeout);
         _ = await connection.ReadAsync(0, limit.Token);
     }
 

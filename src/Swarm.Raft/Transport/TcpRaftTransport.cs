@@ -16,13 +16,18 @@ namespace Swarm.Raft;
 /// </remarks>
 public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 {
+    /// <summary>The delay after a failed connection, before the next attempt.</summary>
+    internal static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    private const int MaxConnections = 256;
+    private const int MaxRequests = 32;
     private readonly Func<RaftAddresses> _addresses;
     private readonly Lock _gate = new();
     private readonly Dictionary<(ulong Id, bool Entries), TcpPeerLink> _links = [];
     private readonly Dictionary<ulong, string> _reported = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly SemaphoreSlim _requests;
+    private readonly SemaphoreSlim _requests = new(MaxRequests);
     private RaftNode? _node;
     private int _running = 1;
     private bool _disposed;
@@ -36,7 +41,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(addresses);
         options.Validate();
-        (Options, _addresses, _requests) = (options, addresses, new SemaphoreSlim(options.MaxRequests));
+        (Options, _addresses) = (options, addresses);
     }
 
     internal TcpRaftTransportOptions Options { get; private set; }

@@ -40,42 +40,16 @@ public sealed record TcpRaftTransportOptions
     public X509Certificate2? Authority { get; init; }
 
     /// <summary>
-    /// Gets the maximum number of waiting messages for one member, for each of its two queues: 4,096 by default, at least 1. Further
-    /// messages are dropped, and Raft sends the important ones again.
-    /// </summary>
-    public int MaxQueued { get; init; } = 4096;
-
-    /// <summary>
     /// Gets the maximum size of a message in bytes: 64 MiB by default, 2 MiB to 1 GiB. It must be the same on all members. An entry must be
     /// smaller than this value minus 1 KiB, otherwise the other members never receive it. Memory is allocated only for received data.
     /// </summary>
     public int MaxMessageBytes { get; init; } = 64 * 1024 * 1024;
-
-    /// <summary>Gets the maximum number of accepted connections: 256 by default, at least 4. Further connections are closed.</summary>
-    public int MaxConnections { get; init; } = 256;
-
-    /// <summary>
-    /// Gets the maximum number of simultaneous requests to other members: 32 by default, at least 1. Further calls of
-    /// <see cref="TcpRaftTransport.RequestAsync(ulong, ReadOnlyMemory{byte}, CancellationToken)"/> wait.
-    /// </summary>
-    public int MaxRequests { get; init; } = 32;
-
-    /// <summary>
-    /// Gets the delay after a failed connection, before the next attempt: 50 ms by default. It grows with each failure, to 20 times this
-    /// value.
-    /// </summary>
-    public TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// Gets the maximum time to open a connection, or to send one chunk of a snapshot: 10 s by default, 100 ms to 10 min. A connection is
     /// also closed if the other side does not confirm data within this time.
     /// </summary>
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(10);
-
-    /// <summary>
-    /// Gets the maximum time that a member needs to make a received snapshot durable, after its last chunk: 60 s by default.
-    /// </summary>
-    public TimeSpan SnapshotEndTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     /// <summary>
     /// Gets the function that responds to the requests of other members. It runs on any thread, several times in parallel. Its token is
@@ -106,13 +80,8 @@ public sealed record TcpRaftTransportOptions
             nameof(Address), $"must be an address of this machine that other members can reach, because {Listen} means all addresses");
         Check(Certificate is null == Authority is null, nameof(Authority), "and Certificate must both be set, or neither of them");
         Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must contain its private key");
-        Check(MaxQueued >= 1, nameof(MaxQueued), "must be at least 1");
         Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be from 2 MiB to 1 GiB");
-        Check(MaxConnections >= 4, nameof(MaxConnections), "must be at least 4");
-        Check(MaxRequests >= 1, nameof(MaxRequests), "must be at least 1");
-        Check(RetryDelay >= TimeSpan.Zero && RetryDelay <= TimeSpan.FromMinutes(1), nameof(RetryDelay), "must be from 0 to 1 min");
         Check(Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10), nameof(Timeout), "must be from 100 ms to 10 min");
-        Check(SnapshotEndTimeout > TimeSpan.Zero && SnapshotEndTimeout <= TimeSpan.FromDays(1), nameof(SnapshotEndTimeout), "must be from 0 to 1 day");
     }
 
     /// <summary>Gets the address for the other members; null if this member does not listen.</summary>

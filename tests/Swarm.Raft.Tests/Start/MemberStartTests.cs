@@ -238,9 +238,11 @@ public sealed class MemberStartTests
     public void MemberThatStillRuns_IsNotReplaced()
     {
         static ConfChangeV2? Replace(bool isRunning) => MembershipRules.Replace(
-            new RaftStatus(
-                1, new HardState(1, 1, 5), new SoftState(1, RaftRole.Leader), 1, 5, 5, new ConfState([1, 2, 3]), 0,
-                [new MemberStatus(2, 5, 6, ProgressState.Replicate, isRunning, IsLearner: false)]),
+            new RaftStatus
+            {
+                Id = 1, HardState = new HardState(1, 1, 5), SoftState = new SoftState(1, RaftRole.Leader), Configuration = new ConfState([1, 2, 3]),
+                Members = [new MemberStatus { Id = 2, Match = 5, RecentActive = isRunning }],
+            },
             99, [2], default);
 
         Assert.Null(Replace(isRunning: true));

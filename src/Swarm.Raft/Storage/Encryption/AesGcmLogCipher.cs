@@ -58,7 +58,7 @@ public sealed class AesGcmLogCipher : ILogCipher, IDisposable
     public int Overhead => SaltBytes + NumberBytes + TagBytes;
 
     /// <summary>Gets the id of the current key, which encrypts new data; 0 if there is none.</summary>
-    public uint CurrentKeyId => _encrypting?.Id ?? 0;
+    internal uint CurrentKeyId => _encrypting?.Id ?? 0;
 
     /// <summary>Adds a key for decryption. Has no effect if the cipher already has this key.</summary>
     /// <param name="keyId">The id of the key; not 0.</param>

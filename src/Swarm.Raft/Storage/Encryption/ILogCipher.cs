@@ -6,7 +6,7 @@ namespace Swarm.Raft.Storage;
 /// <summary>
 /// Encrypts and authenticates data before it is written to the disk. Each record of the log and each chunk of a snapshot is encrypted
 /// separately, in place. A cipher can have several keys: it encrypts with the current key and decrypts with all keys. So keys can be
-/// changed at run time (<see cref="RaftDisk.Rotate"/>). Implementations must be thread-safe. <see cref="NoCipher"/> does not encrypt.
+/// changed at run time (<see cref="RaftDisk.Rotate"/>). Implementations must be thread-safe.
 /// </summary>
 public interface ILogCipher
 {

@@ -2,8 +2,8 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>
-/// Generates random bytes for keys, salts and nonces. Programs use <see cref="SystemRandomBytes"/>. Tests can use bytes that are the same
-/// in each run. Implementations must be thread-safe.
+/// Generates random bytes for keys, salts and nonces. The default is the generator of the operating system. Tests can use bytes that
+/// are the same in each run. Implementations must be thread-safe.
 /// </summary>
 public interface IRandomBytes
 {

@@ -2,7 +2,7 @@
 namespace Swarm.Raft.Storage;
 
 /// <summary>A cipher that does not encrypt. Only checksums and file permissions protect the records.</summary>
-public sealed class NoCipher : ILogCipher
+internal sealed class NoCipher : ILogCipher
 {
     /// <summary>The only instance. It has no state.</summary>
     public static readonly NoCipher Instance = new();

@@ -5,7 +5,7 @@ using System.Security.Cryptography;
 namespace Swarm.Raft.Storage;
 
 /// <summary>The random generator of the operating system. It has no state.</summary>
-public sealed class SystemRandomBytes : IRandomBytes
+internal sealed class SystemRandomBytes : IRandomBytes
 {
     /// <summary>The only instance.</summary>
     public static readonly SystemRandomBytes Instance = new();

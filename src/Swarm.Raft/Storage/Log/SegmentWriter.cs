@@ -37,8 +37,6 @@ internal sealed class SegmentWriter : IDisposable
     /// <summary>The position of the next record.</summary>
     internal long Position => _written + _buffer.Count;
 
-    internal bool IsDurable => Durable == Position;
-
     /// <summary>The CRC of the last record.</summary>
     internal uint Chain => _encryptor.Last;
 

@@ -10,7 +10,7 @@ namespace Swarm.Raft.Storage;
 public sealed class SimulatedDisk : IBlockFileSystem
 {
     /// <summary>The size of a sector in bytes: 512. A sector is written completely or not at all.</summary>
-    public const int SectorBytes = 512;
+    internal const int SectorBytes = 512;
 
     private const int NoSuchFile = 2;
     private const int Busy = 11;

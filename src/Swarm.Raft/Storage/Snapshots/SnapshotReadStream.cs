@@ -38,7 +38,7 @@ public sealed class SnapshotReadStream : Stream
     public SnapshotMetadata Metadata { get; }
 
     /// <summary>Gets the size of the file in bytes. It is slightly larger than the content.</summary>
-    public long FileLength => _records.Length;
+    internal long FileLength => _records.Length;
 
     /// <summary>Returns true.</summary>
     public override bool CanRead => true;

@@ -7,7 +7,7 @@ namespace Swarm.Simulation;
 /// Adds errors to the members of a <see cref="RaftSimulation"/>, to test whether the simulation detects them. By default, the methods
 /// change nothing. Use each wrapper for one simulation only.
 /// </summary>
-public interface IRaftSimulationWrapper
+internal interface IRaftSimulationWrapper
 {
     /// <summary>Can replace the storage of a member.</summary>
     /// <param name="member">The id of the member.</param>

@@ -180,7 +180,7 @@ internal sealed class RaftInvariants
             return;
         }
 
-        foreach (ulong gone in All(Members).Except(All(members)))
+        foreach (ulong gone in Members.Members().Except(members.Members()))
         {
             Removed.Add(gone);
         }
@@ -194,7 +194,4 @@ internal sealed class RaftInvariants
         ulong first = _members.Keys.Where(changed => changed <= index).DefaultIfEmpty().Max();
         return _members.Where(m => m.Key >= first).Select(static m => m.Value);
     }
-
-    internal static IEnumerable<ulong> All(ConfState members) =>
-        members.Voters.Concat(members.VotersOutgoing).Concat(members.Learners).Concat(members.LearnersNext).Distinct().Order();
 }

@@ -6,11 +6,17 @@ namespace Swarm.Simulation;
 /// <summary>The clients, and the history of their operations.</summary>
 public sealed partial class RaftSimulation
 {
+    private const int Clients = 4;
+
+    // The average time between two operations of a client.
+    private const long ThinkTime = 400 * Millisecond;
+
+    // The time in which the group must work again after the faults end.
+    private const long MaxRecoveryTime = 60 * Second;
     private static readonly string[] Keys = [.. Enumerable.Range(0, RegisterMachine.Registers).Select(static k => ((char)('a' + k)).ToString())];
     private readonly HistoryRecorder<RegisterInput, long> _history = new();
     private readonly List<Operation> _pending = [];
     private readonly Dictionary<(int, string), long> _lastSeen = [];
-    private readonly bool[] _idle = new bool[1024];
     private long _nextValue;
     private ulong _hint;
     private int _acknowledged;
@@ -30,7 +36,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private void ScheduleOperation(int client) => _loop.After(1 + Below(2 * _options.ThinkTime.Ticks), () => NextOperation(client));
+    private void ScheduleOperation(int client) => _loop.After(1 + Below(2 * ThinkTime), () => NextOperation(client));
 
     private bool Begin(int client)
     {
@@ -146,7 +152,7 @@ public sealed partial class RaftSimulation
     private void Recover()
     {
         StopFaults();
-        long until = _loop.Now + (_options.Recovery.Ticks * (_mixed ? 10 : 1));
+        long until = _loop.Now + (MaxRecoveryTime * (_mixed ? 10 : 1));
         Task<object?>? proof = null;
         RaftNode? asked = null;
         ulong proven = 0;
@@ -178,7 +184,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private bool AllHave(ulong index) => RaftInvariants.All(_invariants.Members).All(id =>
+    private bool AllHave(ulong index) => _invariants.Members.Members().All(id =>
         !_members.TryGetValue(id, out SimulatedMember? member) || member.IsLost
         || (member.Machine is { } machine && machine.Applied >= index && machine.Members.Equals(_invariants.Members)));
 

@@ -77,10 +77,13 @@ public sealed partial class RaftSimulation
             throw new RaftSimulationException("no unexpected exceptions", e.GetType().Name + ": " + e.Message, e);
         }
 
-        return new RaftSimulationReport(
-            _options.Seed, TimeSpan.FromTicks(_loop.Now), _delivered, _acknowledged, _unknown, Math.Max(0, _invariants.LeaderCount - 1),
-            _invariants.LastCommitted, _faults, _invariants.LastLeader,
-            [.. _members.Values.Where(static m => m.IsSwarmKit).Select(static m => m.Id)], _loop.Hash);
+        return new RaftSimulationReport
+        {
+            Seed = _options.Seed, Elapsed = TimeSpan.FromTicks(_loop.Now), Hash = _loop.Hash, Faults = _faults,
+            Delivered = _delivered, Acknowledged = _acknowledged, Unknown = _unknown, Committed = _invariants.LastCommitted,
+            LeaderChanges = Math.Max(0, _invariants.LeaderCount - 1), Leader = _invariants.LastLeader,
+            SwarmKitMembers = [.. _members.Values.Where(static m => m.IsSwarmKit).Select(static m => m.Id)],
+        };
     }
 
     internal void TraceLine(ulong member, string what)
@@ -129,10 +132,10 @@ public sealed partial class RaftSimulation
             AddMember(id, isSwarmKit, RaftInitialState.Bootstrap(first));
         }
 
-        for (int client = 0; client < _options.Clients; client++)
+        for (int client = 0; client < Clients; client++)
         {
             int number = client;
-            _loop.After(Below(_options.ThinkTime.Ticks), () => NextOperation(number));
+            _loop.After(Below(ThinkTime), () => NextOperation(number));
         }
 
         _loop.After(5 * Second, ReportHealth);

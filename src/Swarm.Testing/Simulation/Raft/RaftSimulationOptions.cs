@@ -19,7 +19,7 @@ public sealed class RaftSimulationOptions
     /// Gets or sets the number of members that behave like SwarmKit managers: 0 by default. With at least one of them, all members use a
     /// tick interval of one second.
     /// </summary>
-    public int SwarmKitMembers { get; set; }
+    internal int SwarmKitMembers { get; set; }
 
     /// <summary>Gets or sets whether there are faults. True by default.</summary>
     public bool Faults { get; set; } = true;
@@ -34,24 +34,12 @@ public sealed class RaftSimulationOptions
     /// Gets or sets whether a majority loses its directories at the end. Then the group must stop and report this. Requires
     /// <see cref="LostDirectories"/>. False by default.
     /// </summary>
-    public bool LostMajority { get; set; }
-
-    /// <summary>Gets or sets the number of clients that read and write: 4 by default, at least 1.</summary>
-    public int Clients { get; set; } = 4;
-
-    /// <summary>Gets or sets the average time between two operations of a client: 400 ms by default, more than zero.</summary>
-    public TimeSpan ThinkTime { get; set; } = TimeSpan.FromMilliseconds(400);
-
-    /// <summary>
-    /// Gets or sets the maximum simulated time until the group works again after the faults end: 60 s by default. With SwarmKit members,
-    /// ten times this value is used.
-    /// </summary>
-    public TimeSpan Recovery { get; set; } = TimeSpan.FromSeconds(60);
+    internal bool LostMajority { get; set; }
 
     /// <summary>
     /// Gets or sets an object that adds errors to the members, to test whether the simulation detects them. Null by default.
     /// </summary>
-    public IRaftSimulationWrapper? Wrapper { get; set; }
+    internal IRaftSimulationWrapper? Wrapper { get; set; }
 
     /// <summary>Gets or sets a function that receives a line of text for each event. Null by default.</summary>
     public Action<string>? Trace { get; set; }
@@ -61,13 +49,10 @@ public sealed class RaftSimulationOptions
     public void Validate()
     {
         Check(Duration > TimeSpan.Zero, nameof(Duration), "must be more than zero");
-        Check(Recovery > TimeSpan.Zero, nameof(Recovery), "must be more than zero");
-        Check(ThinkTime > TimeSpan.Zero, nameof(ThinkTime), "must be more than zero");
         Check(Members is >= 0 and <= 7, nameof(Members), "must be from 0 to 7");
         Check(SwarmKitMembers >= 0 && SwarmKitMembers <= (Members == 0 ? 3 : Members), nameof(SwarmKitMembers), "must not be more than the number of members");
         Check(!LostDirectories || SwarmKitMembers == 0, nameof(LostDirectories), "is not possible with SwarmKit members");
         Check(!LostMajority || LostDirectories, nameof(LostMajority), $"requires {nameof(LostDirectories)}");
-        Check(Clients >= 1, nameof(Clients), "must be at least 1");
     }
 
     private static void Check(bool fine, string name, string rule)

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Simulation;
+using Swarm.Simulation;
+
+namespace Swarm.Managers.Tests;
 
 /// <summary>
 /// A model of objects with optimistic concurrency: an update succeeds only if it contains the current version of the object. Each object is
@@ -10,7 +12,7 @@ namespace Swarm.Simulation;
 /// update with an unknown outcome, the version is <see cref="UnknownVersion"/>. The next operation that reads the value shows the real
 /// version.
 /// </remarks>
-public sealed class VersionedModel : ISequentialModel<VersionedValue, VersionedInput, VersionedValue>
+internal sealed class VersionedModel : ISequentialModel<VersionedValue, VersionedInput, VersionedValue>
 {
     /// <summary>The version of an object after an update without a response.</summary>
     public const ulong UnknownVersion = ulong.MaxValue;
@@ -44,3 +46,15 @@ public sealed class VersionedModel : ISequentialModel<VersionedValue, VersionedI
         return operation.IsOutcomeUnknown || (output.Value == input.Value && output.Version > input.BasedOn);
     }
 }
+
+/// <summary>An operation on an object with a version: a read, or an update that contains the version on which it is based.</summary>
+/// <param name="Key">The name of the object.</param>
+/// <param name="IsUpdate">True for an update, false for a read.</param>
+/// <param name="BasedOn">The version on which the update is based.</param>
+/// <param name="Value">The new value.</param>
+internal readonly record struct VersionedInput(string Key, bool IsUpdate, ulong BasedOn = 0, long Value = 0);
+
+/// <summary>A value with its version. Every update increases the version.</summary>
+/// <param name="Version">The version; 0 before the first update.</param>
+/// <param name="Value">The value.</param>
+internal readonly record struct VersionedValue(ulong Version, long Value);
