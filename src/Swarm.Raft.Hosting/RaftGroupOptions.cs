@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Options;
 
 namespace Swarm.Raft.Hosting;
 
@@ -141,4 +142,12 @@ public sealed class RaftGroupOptions
             errors.Add($"{nameof(RaftGroupOptions)}.{name}: {e.Message}");
         }
     }
+}
+
+/// <summary>Reports wrong options when the host starts.</summary>
+internal sealed class RaftGroupOptionsValidator : IValidateOptions<RaftGroupOptions>
+{
+    public ValidateOptionsResult Validate(string? name, RaftGroupOptions options) => options.FindErrors() is { Count: > 0 } errors
+        ? ValidateOptionsResult.Fail($"The Raft group '{name}' cannot start. {string.Join(" ", errors)}")
+        : ValidateOptionsResult.Success;
 }

@@ -60,3 +60,16 @@ internal static class Majority
         return yes >= needed ? VoteResult.Won : yes + open >= needed ? VoteResult.Pending : VoteResult.Lost;
     }
 }
+
+/// <summary>The result of a vote.</summary>
+internal enum VoteResult : byte
+{
+    /// <summary>Neither side has a majority yet.</summary>
+    Pending,
+
+    /// <summary>A majority is no longer possible.</summary>
+    Lost,
+
+    /// <summary>A majority granted its vote.</summary>
+    Won,
+}

@@ -156,3 +156,68 @@ internal sealed class Progress(ulong id, Inflights inflights)
         Inflights.Clear();
     }
 }
+
+/// <summary>The way in which the leader sends entries to a member.</summary>
+internal enum ProgressState : byte
+{
+    /// <summary>The leader does not know which entries match. It sends one message and waits for the response.</summary>
+    Probe,
+
+    /// <summary>The leader knows which entries match. It sends messages without waiting, up to the limits for messages in flight.</summary>
+    Replicate,
+
+    /// <summary>The log no longer has the entries that the member needs. The leader sends nothing until the snapshot has arrived.</summary>
+    Snapshot,
+}
+
+/// <summary>
+/// The window of MsgApp messages in flight to one member: the last index and the size of each, the oldest first. Number and size are
+/// limited.
+/// </summary>
+internal sealed class Inflights(int maxCount, long maxBytes)
+{
+    private (ulong Index, long Bytes)[] _ring = new (ulong, long)[Math.Min(maxCount, 16)];
+    private int _start;
+    private long _bytes;
+
+    internal int Count { get; private set; }
+
+    /// <summary>True if no further message can be sent. An empty window always accepts one message of any size.</summary>
+    internal bool IsFull => Count == maxCount || (Count > 0 && _bytes >= maxBytes);
+
+    internal void Add(ulong last, long bytes)
+    {
+        if (Count == _ring.Length)
+        {
+            Grow();
+        }
+
+        _ring[(_start + Count) % _ring.Length] = (last, bytes);
+        Count++;
+        _bytes += bytes;
+    }
+
+    /// <summary>Removes the messages up to an index, because they arrived.</summary>
+    internal void FreeTo(ulong index)
+    {
+        while (Count > 0 && _ring[_start].Index <= index)
+        {
+            _bytes -= _ring[_start].Bytes;
+            _start = (_start + 1) % _ring.Length;
+            Count--;
+        }
+    }
+
+    internal void Clear() => (_start, Count, _bytes) = (0, 0, 0);
+
+    private void Grow()
+    {
+        var larger = new (ulong, long)[Math.Min(maxCount, _ring.Length * 2)];
+        for (int i = 0; i < Count; i++)
+        {
+            larger[i] = _ring[(_start + i) % _ring.Length];
+        }
+
+        (_ring, _start) = (larger, 0);
+    }
+}

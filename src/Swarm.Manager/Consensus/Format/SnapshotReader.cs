@@ -78,3 +78,163 @@ public sealed class SnapshotReader(Stream content)
         }
     }
 }
+
+/// <summary>The start of a field in a protobuf message.</summary>
+/// <param name="Number">The number of the field.</param>
+/// <param name="IsMessage">True if the value can be a message. False for a number.</param>
+/// <param name="Length">The number of bytes that follow.</param>
+internal readonly record struct ProtobufField(int Number, bool IsMessage, long Length);
+
+/// <summary>Reads the fields of a protobuf message of any length from a stream. Only one field is in memory. Not thread-safe.</summary>
+internal sealed class ProtobufFieldReader(Stream content)
+{
+    private byte[] _buffer = new byte[64 * 1024];
+    private int _start;
+    private int _end;
+    private long _read;
+
+    /// <summary>The position of the next byte.</summary>
+    public long Position => _read - (_end - _start);
+
+    /// <summary>
+    /// Reads the start of the next field. Then call <see cref="Read"/> or <see cref="Skip"/>, or read the fields inside it.
+    /// </summary>
+    /// <param name="end">The end of the message. <see cref="long.MaxValue"/>: the end of the stream.</param>
+    /// <param name="field">The start of the field.</param>
+    /// <returns>False at the end of the message.</returns>
+    public bool TryNext(long end, out ProtobufField field)
+    {
+        field = default;
+        if (Position == end || (end == long.MaxValue && _start == _end && !TryFill()))
+        {
+            return false;
+        }
+
+        ulong tag = ReadNumber();
+        int number = tag <= uint.MaxValue ? (int)(tag >> 3) : 0;
+        ulong length = 0;
+        switch ((WireFormat.WireType)(tag & 7))
+        {
+            case WireFormat.WireType.Varint:
+                _ = ReadNumber();
+                break;
+            case WireFormat.WireType.Fixed64:
+                length = 8;
+                break;
+            case WireFormat.WireType.Fixed32:
+                length = 4;
+                break;
+            case WireFormat.WireType.LengthDelimited:
+                length = ReadNumber();
+                break;
+            default:
+                number = 0;
+                break;
+        }
+
+        if (number == 0)
+        {
+            throw Damaged("it contains an invalid tag");
+        }
+
+        if (Position > end || length > (ulong)(end - Position))
+        {
+            throw Damaged($"a field of {length} bytes is longer than its message");
+        }
+
+        field = new(number, (WireFormat.WireType)(tag & 7) == WireFormat.WireType.LengthDelimited, (long)length);
+        return true;
+    }
+
+    /// <summary>Reads the value of a field as a message.</summary>
+    public IMessage Read(ProtobufField field, MessageParser parser)
+    {
+        if (field.Length > Array.MaxLength)
+        {
+            throw Damaged($"one object has {field.Length} bytes");
+        }
+
+        int length = (int)field.Length;
+        while (_end - _start < length)
+        {
+            FillOrFail();
+        }
+
+        try
+        {
+            IMessage message = parser.ParseFrom(_buffer, _start, length);
+            _start += length;
+            return message;
+        }
+        catch (InvalidProtocolBufferException e)
+        {
+            throw Damaged(e.Message, e);
+        }
+    }
+
+    /// <summary>Skips the value of a field.</summary>
+    public void Skip(ProtobufField field)
+    {
+        long left = field.Length;
+        while (left > _end - _start)
+        {
+            left -= _end - _start;
+            _start = _end;
+            FillOrFail();
+        }
+
+        _start += (int)left;
+    }
+
+    private ulong ReadNumber()
+    {
+        ulong number = 0;
+        for (int shift = 0; shift < 64; shift += 7)
+        {
+            if (_start == _end)
+            {
+                FillOrFail();
+            }
+
+            byte next = _buffer[_start++];
+            number |= (ulong)(next & 0x7f) << shift;
+            if (next < 0x80)
+            {
+                return number;
+            }
+        }
+
+        throw Damaged("a number is too long");
+    }
+
+    private void FillOrFail()
+    {
+        if (!TryFill())
+        {
+            throw Damaged("it is incomplete");
+        }
+    }
+
+    // Reads more bytes. The buffer grows only when it is full, so a wrong length cannot allocate much memory.
+    private bool TryFill()
+    {
+        if (_start == _end)
+        {
+            (_start, _end) = (0, 0);
+        }
+        else if (_end == _buffer.Length)
+        {
+            byte[] target = _start > 0 ? _buffer : new byte[Math.Min(2L * _buffer.Length, Array.MaxLength)];
+            _buffer.AsSpan(_start, _end - _start).CopyTo(target);
+            (_buffer, _start, _end) = (target, 0, _end - _start);
+        }
+
+        int read = content.Read(_buffer, _end, _buffer.Length - _end);
+        _end += read;
+        _read += read;
+        return read > 0;
+    }
+
+    private InvalidDataException Damaged(string problem, Exception? inner = null) =>
+        new($"the snapshot cannot be read at byte {Position}: {problem}", inner);
+}

@@ -202,3 +202,6 @@ internal sealed class SnapshotStore(IBlockFileSystem files, string directory, IL
     private string Temporary(SnapshotMetadata metadata) =>
         Path.Combine(directory, FileNames.UnfinishedSnapshot(metadata.Index, metadata.Term, Interlocked.Increment(ref _attempts)));
 }
+
+/// <summary>A complete snapshot on the disk.</summary>
+internal sealed record SnapshotFile(SnapshotMetadata Metadata, string Path, long Bytes, uint KeyId);

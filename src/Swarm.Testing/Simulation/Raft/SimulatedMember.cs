@@ -120,3 +120,94 @@ internal sealed class SimulatedMember
         return 0;
     }
 }
+
+/// <summary>Simulates a power failure during a call to the disk. It ends all work of the process.</summary>
+internal sealed class PowerLossException : Exception;
+
+/// <summary>A work queue of a simulated member. Each piece of work starts after a delay.</summary>
+internal sealed class SimulatedWorkQueue(RaftEventLoop loop, SimulatedMember member, Func<long> delay) : IRaftWorkQueue
+{
+    private readonly Queue<Action> _work = new();
+    private bool _due;
+
+    internal bool Dead { get; set; }
+
+    public void Post(Action work)
+    {
+        if (Dead)
+        {
+            return;
+        }
+
+        _work.Enqueue(work);
+        Arm();
+    }
+
+    private void Arm()
+    {
+        if (!_due)
+        {
+            _due = true;
+            loop.At(Math.Max(loop.Now + delay(), member.StalledUntil), Run);
+        }
+    }
+
+    private void Run()
+    {
+        _due = false;
+        if (Dead)
+        {
+            return;
+        }
+
+        if (member.StalledUntil > loop.Now)
+        {
+            Arm();
+            return;
+        }
+
+        member.Work(_work.Dequeue());
+        if (_work.Count > 0)
+        {
+            Arm();
+        }
+    }
+}
+
+/// <summary>The network connection of one process.</summary>
+internal sealed class SimulatedRaftTransport(RaftSimulation simulation, SimulatedMember member, int generation) : IRaftTransport
+{
+    public void Send(ReadOnlySpan<RaftMessage> messages)
+    {
+        foreach (ref readonly RaftMessage message in messages)
+        {
+            simulation.Send(member, message);
+        }
+    }
+
+    public void SendSnapshot(RaftMessage message, Func<Stream?> open)
+    {
+        simulation.SendSnapshot(member, generation, message, ReadAll(open));
+    }
+
+    private byte[]? ReadAll(Func<Stream?> open)
+    {
+        try
+        {
+            using Stream? content = open();
+            if (content is null)
+            {
+                return null;
+            }
+
+            var copy = new MemoryStream();
+            content.CopyTo(copy);
+            return copy.ToArray();
+        }
+        catch (Exception e) when ((e is LogIOException && member.HasFailingDisk) || (e is LogCorruptedException && member.IsFlipped))
+        {
+            member.Trace("cannot read its snapshot: " + e.Message);
+            return null;
+        }
+    }
+}

@@ -210,3 +210,16 @@ public sealed class SimulatedStorage
     private SimulatedVolume Find(string id) =>
         _volumes.GetValueOrDefault(id) ?? throw new RpcException(new Status(StatusCode.NotFound, $"volume {id} does not exist"));
 }
+
+/// <summary>A volume of a <see cref="SimulatedStorage"/>, with the nodes in each state.</summary>
+internal sealed class SimulatedVolume
+{
+    /// <summary>The nodes to which the volume is attached.</summary>
+    public SortedSet<string> Attached { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The nodes that have prepared the volume.</summary>
+    public SortedSet<string> Staged { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>The nodes on which the volume is available at a path.</summary>
+    public SortedSet<string> Published { get; } = new(StringComparer.Ordinal);
+}
