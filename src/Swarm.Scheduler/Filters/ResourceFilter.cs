@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Api;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -45,4 +47,86 @@ public sealed class ResourceFilter : IFilterPlugin, IReservePlugin
         ArgumentNullException.ThrowIfNull(node);
         return node.ChooseGenericResources(context.Task);
     }
+}
+
+/// <summary>A resource that a task reserves. Counts the nodes that have too little of it, and explains the shortage.</summary>
+/// <param name="name">The resource, for example "memory".</param>
+/// <param name="needed">The amount that the task reserves.</param>
+/// <param name="free">Gets the free amount of a node.</param>
+/// <param name="format">Formats an amount for people.</param>
+internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo, Int128> free, Func<Int128, string> format)
+{
+    private static readonly string[] SizeUnits = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+
+    private Int128 _mostFree;
+
+    /// <summary>The number of nodes with too little of the resource.</summary>
+    public int Nodes { get; private set; }
+
+    /// <summary>Gets all resources that a task reserves.</summary>
+    public static ResourceShortage[] Of(ApiTask task)
+    {
+        if (task.Spec?.Resources?.Reservations is null)
+        {
+            return [];
+        }
+
+        var resources = new List<ResourceShortage>();
+        if (TaskDemands.NanoCpus(task) is > 0 and var nanoCpus)
+        {
+            resources.Add(new ResourceShortage("CPUs", nanoCpus, static n => n.FreeNanoCpus, Processors));
+        }
+
+        if (TaskDemands.MemoryBytes(task) is > 0 and var bytes)
+        {
+            resources.Add(new ResourceShortage("memory", bytes, static n => n.FreeMemoryBytes, Size));
+        }
+
+        foreach ((string kind, Int128 count) in TaskDemands.Generic(task))
+        {
+            resources.Add(new ResourceShortage(kind, count, n => n.FreeGenericResource(kind), static n => n.ToString()));
+        }
+
+        return [.. resources];
+    }
+
+    /// <summary>Checks whether a node has enough of the resource.</summary>
+    public bool Check(NodeInfo node)
+    {
+        Int128 amount = free(node);
+        if (amount >= needed)
+        {
+            return true;
+        }
+
+        Nodes++;
+        _mostFree = amount > _mostFree ? amount : _mostFree;
+        return false;
+    }
+
+    /// <summary>Explains the shortage. Example: "memory (8 GiB needed, at most 3.5 GiB free)".</summary>
+    /// <param name="all">The number of nodes that the whole text is about. Another number of nodes is named.</param>
+    public string Explain(int all) =>
+        $"{(Nodes == all ? name : Rejections.Describe(name, Nodes))} "
+        + $"({format(needed)} needed, {(_mostFree > 0 ? "at most " + format(_mostFree) : "none")} free)";
+
+    /// <summary>Formats an amount of CPU. The unit is a billionth of a processor. Example: "1.5".</summary>
+    private static string Processors(Int128 nanoCpus) => Round((double)nanoCpus / 1e9);
+
+    /// <summary>Formats a number of bytes. Example: "3.5 GiB".</summary>
+    private static string Size(Int128 bytes)
+    {
+        double value = (double)bytes;
+        int unit = 0;
+        for (; value >= 1024 && unit < SizeUnits.Length - 1; unit++)
+        {
+            value /= 1024;
+        }
+
+        return $"{Round(value)} {SizeUnits[unit]}";
+    }
+
+    // Few digits: a small change of the load must not change the text, because it is stored in each pending task.
+    private static string Round(double value) =>
+        value.ToString(value >= 10 ? "0" : value >= 1 ? "0.#" : value >= 0.01 ? "0.##" : "0.#########", CultureInfo.InvariantCulture);
 }

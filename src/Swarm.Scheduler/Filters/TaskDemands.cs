@@ -84,3 +84,6 @@ internal static class TaskDemands
 
     private static bool Same(object? left, object? right) => ReferenceEquals(left, right) || Equals(left, right);
 }
+
+/// <summary>A version of a service. All its tasks have the same requirements.</summary>
+internal readonly record struct ServiceVersion(string ServiceId, ulong Version);

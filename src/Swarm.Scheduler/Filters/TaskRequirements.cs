@@ -24,7 +24,7 @@ internal sealed class TaskRequirements(ApiTask task)
     public (PortConfig.Types.Protocol Protocol, uint Port)[] HostPorts => _hostPorts ??= [.. TaskDemands.HostPorts(task)];
 
     /// <summary>The networks that connect the task with tasks on other nodes.</summary>
-    public (string Id, string Name)[] Networks => _networks ??= task.Networks.Count == 0 ? [] : [.. NetworkUse.NetworksOf(task)];
+    public (string Id, string Name)[] Networks => _networks ??= task.Networks.Count == 0 ? [] : [.. NetworkTaskCounts.NetworksOf(task)];
 
     /// <summary>The cluster volumes that the task needs.</summary>
     public VolumeRequest[] Volumes => _volumes ??= [.. TaskVolumes.GetRequests(task.Spec)];

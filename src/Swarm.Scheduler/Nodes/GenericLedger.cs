@@ -18,28 +18,11 @@ internal sealed class GenericLedger
         {
             if (resource.NamedResourceSpec is { } name)
             {
-                (string, string) key = (name.Kind, name.Value);
-                int users = _names.GetValueOrDefault(key) + sign;
-                if (users == 0)
-                {
-                    _names.Remove(key);
-                }
-                else
-                {
-                    _names[key] = users;
-                }
+                Tally.Add(_names, (name.Kind, name.Value), sign);
             }
             else if (resource.DiscreteResourceSpec is { } count)
             {
-                Int128 used = _counts.GetValueOrDefault(count.Kind) + (sign * (Int128)count.Value);
-                if (used == 0)
-                {
-                    _counts.Remove(count.Kind);
-                }
-                else
-                {
-                    _counts[count.Kind] = used;
-                }
+                Tally.Add(_counts, count.Kind, sign * (Int128)count.Value);
             }
         }
     }

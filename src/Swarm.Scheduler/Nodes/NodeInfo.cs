@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Numerics;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -15,10 +16,10 @@ public sealed class NodeInfo
     private Int128 _reservedNanoCpus;
     private Int128 _reservedMemoryBytes;
 
-    internal NodeInfo(string id, NetworkUse? networks = null, VolumeSet? volumes = null)
+    internal NodeInfo(string id, NetworkTaskCounts? networks = null, VolumeSet? volumes = null)
     {
         Id = id;
-        Networks = networks ?? new NetworkUse();
+        Networks = networks ?? new NetworkTaskCounts();
         Volumes = volumes ?? new VolumeSet();
         Node = new Node { Id = id };
     }
@@ -47,7 +48,7 @@ public sealed class NodeInfo
     internal FailureList? Failures { get; set; }
 
     /// <summary>The networks of the tasks on all nodes.</summary>
-    internal NetworkUse Networks { get; }
+    internal NetworkTaskCounts Networks { get; }
 
     /// <summary>The volumes of the cluster.</summary>
     internal VolumeSet Volumes { get; }
@@ -107,7 +108,7 @@ public sealed class NodeInfo
     {
         Node = node;
         IsKnown = true;
-        Reach = NetworkUse.ReachOf(node);
+        Reach = NetworkTaskCounts.ReachOf(node);
         HasProblem = node.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true;
         IsDescribed = node.Description.IsComplete();
         CountFree();
@@ -138,7 +139,7 @@ public sealed class NodeInfo
 
         foreach ((PortConfig.Types.Protocol, uint) port in TaskDemands.HostPorts(task))
         {
-            Count(_hostPorts, port, sign);
+            Tally.Add(_hostPorts, port, sign);
         }
     }
 
@@ -148,7 +149,7 @@ public sealed class NodeInfo
         ActiveTasks += sign;
         if (serviceId.Length > 0)
         {
-            Count(_activeByService, serviceId, sign);
+            Tally.Add(_activeByService, serviceId, sign);
         }
     }
 
@@ -158,19 +159,24 @@ public sealed class NodeInfo
         FreeMemoryBytes = Clamp((Node.Description?.Resources?.MemoryBytes ?? 0) - _reservedMemoryBytes);
     }
 
-    private static void Count<TKey>(Dictionary<TKey, int> counts, TKey key, int sign)
+    private static long Clamp(Int128 value) => value > long.MaxValue ? long.MaxValue : value < long.MinValue ? long.MinValue : (long)value;
+}
+
+/// <summary>Keeps a sum for each key. A key whose sum is zero is removed.</summary>
+internal static class Tally
+{
+    public static void Add<TKey, TSum>(Dictionary<TKey, TSum> sums, TKey key, TSum amount)
         where TKey : notnull
+        where TSum : struct, INumberBase<TSum>
     {
-        int count = counts.GetValueOrDefault(key) + sign;
-        if (count == 0)
+        TSum sum = sums.GetValueOrDefault(key) + amount;
+        if (TSum.IsZero(sum))
         {
-            counts.Remove(key);
+            sums.Remove(key);
         }
         else
         {
-            counts[key] = count;
+            sums[key] = sum;
         }
     }
-
-    private static long Clamp(Int128 value) => value > long.MaxValue ? long.MaxValue : value < long.MinValue ? long.MinValue : (long)value;
 }

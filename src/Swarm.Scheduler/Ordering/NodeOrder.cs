@@ -123,3 +123,36 @@ internal sealed class NodeOrder
     private static bool IsBefore(NodeInfo node, int activeTasks, string id) =>
         node.ActiveTasks < activeTasks || (node.ActiveTasks == activeTasks && string.CompareOrdinal(node.Id, id) < 0);
 }
+
+/// <summary>Reads a <see cref="NodeOrder"/> from the start, also while nodes move to other places in the order.</summary>
+internal sealed class NodeCursor(NodeOrder order)
+{
+    private (int Part, int Index) _next;
+    private long _version = order.Version;
+    private int _activeTasks = -1;
+    private string _id = "";
+
+    /// <summary>Gets the next node. Null at the end.</summary>
+    public NodeInfo? Next()
+    {
+        if (_version != order.Version)
+        {
+            // Placed tasks moved some nodes. Continue after the position of the last node.
+            _version = order.Version;
+            _next = order.PlaceOf(_activeTasks, _id);
+            if (order.At(ref _next) is { } same && same.ActiveTasks == _activeTasks && same.Id == _id)
+            {
+                _next.Index++;
+            }
+        }
+
+        if (order.At(ref _next) is not { } node)
+        {
+            return null;
+        }
+
+        _next.Index++;
+        (_activeTasks, _id) = (node.ActiveTasks, node.Id);
+        return node;
+    }
+}

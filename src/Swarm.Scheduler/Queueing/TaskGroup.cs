@@ -114,3 +114,37 @@ internal sealed class TaskGroup(ApiTask first, long number) : IComparable<TaskGr
         return null;
     }
 }
+
+/// <summary>Identifies a group of pending tasks.</summary>
+/// <param name="Version">The service version of the tasks. The default value for a group with a single task.</param>
+/// <param name="TaskId">The id of the single task. Otherwise empty.</param>
+internal readonly record struct GroupKey(ServiceVersion Version, string TaskId)
+{
+    /// <summary>Gets the group to which a task belongs.</summary>
+    public static GroupKey Of(ApiTask task) => task.NodeId.Length == 0 && TaskDemands.VersionOf(task) is { } version
+        ? new GroupKey(version, "")
+        : new GroupKey(default, task.Id);
+}
+
+/// <summary>A task that waits for a node, or for the confirmation that it can run on its preassigned node.</summary>
+internal sealed class PendingTask(ApiTask task, TaskGroup group) : IComparable<PendingTask>
+{
+    public ApiTask Task { get; set; } = task;
+
+    public TaskGroup Group { get; } = group;
+
+    /// <summary>The last reported reason. The same reason is not reported twice.</summary>
+    public string ReportedReason { get; set; } = task.Status?.Err ?? "";
+
+    /// <summary>Whether the task no longer waits.</summary>
+    public bool IsRemoved { get; set; }
+
+    /// <summary>Orders the tasks of a group by slot, then by id.</summary>
+    public int CompareTo(PendingTask? other) =>
+        other is null ? 1
+        : Task.Slot != other.Task.Slot ? Task.Slot.CompareTo(other.Task.Slot)
+        : string.CompareOrdinal(Task.Id, other.Task.Id);
+
+    /// <summary>Gets the creation time of a task. Tasks without a time are the oldest.</summary>
+    public static DateTimeOffset CreatedAt(ApiTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue;
+}

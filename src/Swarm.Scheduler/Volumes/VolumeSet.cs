@@ -159,3 +159,6 @@ internal sealed class VolumeSet
 
     private static string NameOf(Volume volume) => volume.Spec?.Annotations?.Name ?? "";
 }
+
+/// <summary>A task that uses a volume, from its assignment until its work has ended.</summary>
+internal readonly record struct VolumeUser(string TaskId, string NodeId, bool IsReader);

@@ -11,7 +11,7 @@ namespace Swarm.Scheduler;
 /// Counts the tasks in each overlay network on nodes that cannot reach all other nodes. Tasks on nodes that reach all of them do not count.
 /// Not thread-safe.
 /// </summary>
-internal sealed class NetworkUse
+internal sealed class NetworkTaskCounts
 {
     private readonly Dictionary<string, (int OnDockerEngines, int OnNodes)> _tasks = new(StringComparer.Ordinal);
     private bool _hasFreedNetworks;
@@ -69,4 +69,24 @@ internal sealed class NetworkUse
         _hasFreedNetworks = false;
         return freed;
     }
+}
+
+/// <summary>
+/// The kinds of nodes with which a node can share overlay networks. Docker Engines in swarm mode connect their tasks only with each other, and
+/// so do the nodes of this project. A node that takes part in the gossip protocol of the engines connects both.
+/// </summary>
+[Flags]
+internal enum NetworkReach
+{
+    /// <summary>Not known yet.</summary>
+    None = 0,
+
+    /// <summary>Docker Engines in swarm mode.</summary>
+    DockerEngines = 1,
+
+    /// <summary>Nodes of this project.</summary>
+    Nodes = 2,
+
+    /// <summary>All nodes.</summary>
+    All = DockerEngines | Nodes,
 }
