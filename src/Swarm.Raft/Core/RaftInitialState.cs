@@ -74,7 +74,7 @@ public sealed class RaftInitialState
 
         // Remove the members one at a time, as a leader does. Members with SwarmKit that read this log later support no other changes.
         List<ConfChange> changes = context.IsEmpty ? [] : [new ConfChange(ConfChangeType.UpdateNode, member, context)];
-        changes.AddRange(members.Members().Where(id => id != member).Select(static id => new ConfChange(ConfChangeType.RemoveNode, id)));
+        changes.AddRange(members.AllIds().Where(id => id != member).Select(static id => new ConfChange(ConfChangeType.RemoveNode, id)));
         ulong term = HardState.Term + 1;
         ulong last = log.LastIndex;
         LogEntry[] entries =

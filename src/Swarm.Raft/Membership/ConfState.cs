@@ -62,7 +62,7 @@ public sealed class ConfState : IEquatable<ConfState>
         new(voters, learners, votersOutgoing, learnersNext, autoLeave);
 
     /// <summary>Gets all members, sorted: the voters of both halves and the learners.</summary>
-    internal ulong[] Members() => [.. _voters.Concat(_votersOutgoing).Concat(_learners).Concat(_learnersNext).Distinct().Order()];
+    internal ulong[] AllIds() => [.. _voters.Concat(_votersOutgoing).Concat(_learners).Concat(_learnersNext).Distinct().Order()];
 
     internal bool IsVoter(ulong id) => Contains(_voters, id) || Contains(_votersOutgoing, id);
 

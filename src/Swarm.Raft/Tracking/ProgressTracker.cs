@@ -42,7 +42,7 @@ internal sealed class ProgressTracker
     /// <summary>Replaces the configuration. The information about remaining members is kept.</summary>
     internal void Reconfigure(ConfState configuration, ulong lastIndex)
     {
-        _members = [.. configuration.Members().Select(id => Find(id) ?? CreateProgress(id, lastIndex))];
+        _members = [.. configuration.AllIds().Select(id => Find(id) ?? CreateProgress(id, lastIndex))];
         Configuration = configuration;
     }
 

@@ -56,13 +56,13 @@ public sealed class RaftAddresses
         string address = Encoding.UTF8.GetString(change.Context.Span);
         ImmutableSortedDictionary<ulong, string> known = _members;
         ConfChangeSingle[] named = [.. change.Changes.Where(static c => c.Type != ConfChangeType.RemoveNode)];
-        if (address.Length > 0 && named is [{ NodeId: var id }] && members.Members().Contains(id))
+        if (address.Length > 0 && named is [{ NodeId: var id }] && members.AllIds().Contains(id))
         {
             known = known.SetItem(id, address);
         }
 
         // In a joint configuration, the outgoing voters are still members, and the leader still needs their addresses.
-        ulong[] current = members.Members();
+        ulong[] current = members.AllIds();
         known = known.AddRange(current.Where(m => !known.ContainsKey(m)).Select(static m => KeyValuePair.Create(m, "")));
         ulong[] gone = [.. known.Keys.Except(current)];
         return new RaftAddresses(known.RemoveRange(gone), _removed.Union(gone).Except(current));

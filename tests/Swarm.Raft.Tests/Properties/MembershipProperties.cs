@@ -87,7 +87,7 @@ public sealed class MembershipProperties
         Assert.True(outgoing.Length > 0 || (next.Length == 0 && !after.AutoLeave));
 
         // This rule makes every change safe: a quorum before and a quorum after the change always have a common member (paper §6).
-        ulong[] all = [.. before.Members().Union(after.Members())];
+        ulong[] all = [.. before.AllIds().Union(after.AllIds())];
         for (int some = 0; some < 1 << all.Length; some++)
         {
             bool first = Majority.Vote(before, id => (some >> Array.IndexOf(all, id) & 1) == 1) == VoteResult.Won;

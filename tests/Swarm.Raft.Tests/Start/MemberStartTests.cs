@@ -206,7 +206,7 @@ public sealed class MemberStartTests
     {
         // Member 5 replaces member 1. Member 2 was lost before the others knew that.
         var members = new ConfState([2, 3, 4, 5], votersOutgoing: [1, 2, 3, 4]);
-        ReportedMember[] reported = [.. members.Members().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
+        ReportedMember[] reported = [.. members.AllIds().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
         MemberReport Create(ulong address, ulong id) => MemberReport.Decode(
             new MemberReport(address, new DirectoryRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode());
 

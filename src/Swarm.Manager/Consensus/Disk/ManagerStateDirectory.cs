@@ -127,7 +127,7 @@ public sealed class ManagerStateDirectory
 
             RaftRecovery found = RaftDisk.Inspect(LogPath, keys.Cipher, _files);
             bool isEmpty = found.State.Entries.IsEmpty && found.State.Snapshot.Index == 0 && found.State.HardState.Term == 0;
-            return isEmpty && !_members.Exists ? null : Open(keys, found.Identity, new RaftMemberTable(), members => _members.LoadInto(members));
+            return isEmpty && !_members.Exists ? null : Open(keys, found.Identity, _members.LoadInto);
         });
     }
 
@@ -187,7 +187,7 @@ public sealed class ManagerStateDirectory
             RemoveLog();
             var change = new ConfChange(ConfChangeType.AddNode, first.RaftId, first.ToByteArray());
             RaftInitialState state = RaftInitialState.Bootstrap(change);
-            ManagerDisk disk = Open(keys, new LogIdentity(clusterId, first.RaftId), new RaftMemberTable(), members => members.Reset([first], []), state);
+            ManagerDisk disk = Open(keys, new LogIdentity(clusterId, first.RaftId), members => members.Reset([first], []), state);
             disk.Log.Write(state.Entries.Span, state.HardState);
             disk.Log.Sync();
             disk.SaveMembers();
@@ -208,8 +208,7 @@ public sealed class ManagerStateDirectory
         return TranslateErrors(() =>
         {
             RemoveLog();
-            ManagerDisk disk = Open(
-                keys, new LogIdentity(clusterId, joined.RaftId), new RaftMemberTable(), members => members.Reset(joined.Members, joined.RemovedMembers));
+            ManagerDisk disk = Open(keys, new LogIdentity(clusterId, joined.RaftId), members => members.Reset(joined.Members, joined.RemovedMembers));
             disk.SaveMembers();
             DeleteJoinResponse();
             return disk;
@@ -335,9 +334,9 @@ public sealed class ManagerStateDirectory
 
     private bool HasLog() => _files.List(LogPath).Any(static name => name != "lock");
 
-    private ManagerDisk Open(
-        ManagerKeys keys, LogIdentity identity, RaftMemberTable members, Action<RaftMemberTable> fill, RaftInitialState? state = null)
+    private ManagerDisk Open(ManagerKeys keys, LogIdentity identity, Action<RaftMemberTable> fill, RaftInitialState? state = null)
     {
+        var members = new RaftMemberTable();
         fill(members);
         RaftDisk log = RaftDisk.Open(LogOptions(LogPath), identity, out RaftRecovery recovered, keys.Cipher, _files);
         return new ManagerDisk(log, identity, state ?? recovered.State, keys, _members, members) { Losses = recovered.Losses };

@@ -24,10 +24,6 @@ internal static class SnapshotWriter
     /// <exception cref="InvalidOperationException">An object was modified at the same time. The content is not valid.</exception>
     public static void Write(Stream content, ClusterSnapshot membership, IStoreReader state, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(content);
-        ArgumentNullException.ThrowIfNull(membership);
-        ArgumentNullException.ThrowIfNull(state);
-
         // The length of all objects comes before the first object.
         long length = 0;
         foreach (SnapshotField field in SnapshotFields.All)

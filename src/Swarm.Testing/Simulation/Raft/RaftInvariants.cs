@@ -180,7 +180,7 @@ internal sealed class RaftInvariants
             return;
         }
 
-        foreach (ulong gone in Members.Members().Except(members.Members()))
+        foreach (ulong gone in Members.AllIds().Except(members.AllIds()))
         {
             Removed.Add(gone);
         }

@@ -184,7 +184,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private bool AllHave(ulong index) => _invariants.Members.Members().All(id =>
+    private bool AllHave(ulong index) => _invariants.Members.AllIds().All(id =>
         !_members.TryGetValue(id, out SimulatedMember? member) || member.IsLost
         || (member.Machine is { } machine && machine.Applied >= index && machine.Members.Equals(_invariants.Members)));
 

@@ -198,7 +198,7 @@ public sealed partial class RaftSimulation
     {
         Leader = member.Node?.Leader ?? 0,
         Applied = member.Machine?.Applied ?? 0,
-        Members = member.Machine is not { } machine ? [] : [.. machine.Members.Members()
+        Members = member.Machine is not { } machine ? [] : [.. machine.Members.AllIds()
             .Select(id => ReportedMember.Create(machine.Members, id, AddressOf(_configuredIds[id])))],
     };
 
@@ -229,7 +229,7 @@ public sealed partial class RaftSimulation
     }
 
     private ulong[] FindLost(SimulatedMember member, ConfState members) =>
-        [.. members.Members().Where(id => id != member.Id && _configuredIds[id] == member.ConfiguredId)];
+        [.. members.AllIds().Where(id => id != member.Id && _configuredIds[id] == member.ConfiguredId)];
 
     private void Replace(SimulatedMember member)
     {
@@ -317,7 +317,7 @@ public sealed partial class RaftSimulation
     private bool HasDirectory(ulong id) => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost && !member.IsFlipped;
 
     private bool AllReplaced() => !_options.LostDirectories
-        || _invariants.Members.Members().All(id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost);
+        || _invariants.Members.AllIds().All(id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost);
 
     /// <summary>A majority loses its directories. Then no member can have a leader, and all members must know the reason.</summary>
     private void LoseMajority()

@@ -9,7 +9,7 @@ public sealed partial class RaftSimulation
     private void AddOne()
     {
         ConfState members = _invariants.Members;
-        if (members.Members().Length >= 7 || Leader()?.Node is not { } leader)
+        if (members.AllIds().Length >= 7 || Leader()?.Node is not { } leader)
         {
             return;
         }
@@ -33,7 +33,7 @@ public sealed partial class RaftSimulation
     /// <summary>Gets a process that belongs to no group: a new one, or one whose addition was rejected earlier.</summary>
     private ulong GetSpareMember()
     {
-        HashSet<ulong> members = [.. _invariants.Members.Members()];
+        HashSet<ulong> members = [.. _invariants.Members.AllIds()];
         foreach (SimulatedMember spare in _members.Values)
         {
             if (!members.Contains(spare.Id) && !_invariants.Removed.Contains(spare.Id) && !spare.IsLost && spare.IsUp)
@@ -91,7 +91,7 @@ public sealed partial class RaftSimulation
         }
     });
 
-    private bool AllKnowTheMembers() => _invariants.Members.Members().All(id =>
+    private bool AllKnowTheMembers() => _invariants.Members.AllIds().All(id =>
         _members.TryGetValue(id, out SimulatedMember? m) && (m.IsLost || m.Machine?.Members.Equals(_invariants.Members) == true));
 
     private void ChangeJointly()
@@ -108,7 +108,7 @@ public sealed partial class RaftSimulation
             return;
         }
 
-        if (_members.Values.Any(static m => m.IsFlipped && !m.IsRetired) || members.Members().Length >= 7 || members.Voters.Count < 3
+        if (_members.Values.Any(static m => m.IsFlipped && !m.IsRetired) || members.AllIds().Length >= 7 || members.Voters.Count < 3
             || !AllReplaced())
         {
             return;

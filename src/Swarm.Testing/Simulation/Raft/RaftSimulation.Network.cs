@@ -124,13 +124,13 @@ public sealed partial class RaftSimulation
     private bool IsHealthy(SimulatedMember member, ulong other) =>
         _members.TryGetValue(other, out SimulatedMember? asked) && asked.IsUp && asked.StalledUntil <= _loop.Now
         && !_network.Cut.Contains((member.Id, other)) && !_network.Cut.Contains((other, member.Id))
-        && member.Machine!.Members.Members().Contains(other);
+        && member.Machine!.Members.AllIds().Contains(other);
 
     private void ReportHealth()
     {
         foreach (SimulatedMember member in _members.Values)
         {
-            foreach (ulong other in member.Machine is { } machine ? machine.Members.Members() : [])
+            foreach (ulong other in member.Machine is { } machine ? machine.Members.AllIds() : [])
             {
                 if (other != member.Id)
                 {
