@@ -224,7 +224,9 @@ public sealed class PlacementPropertyTests
             n.FreeGenericResource("gpu"), n.FreeGenericResource("ssd"),
             n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 80), n.IsHostPortTaken(PortConfig.Types.Protocol.Tcp, 81), n.HeldTasks,
             string.Join(',', RandomCluster.Services.Select(n.ActiveTasksOf)),
-            string.Join(',', RandomCluster.Services.Select(s => set.NodesOf(s).Contains(n)))));
+            string.Join(',', RandomCluster.Services.Select(s => Contains(set.NodesOf(s), n)))));
+
+    private static bool Contains(ServiceNodes nodes, NodeInfo node) => Enumerable.Range(1, nodes.MaxTasks).SelectMany(nodes.With).Contains(node);
 
     private static string Write(PlacementDecision decision) => decision.Failure is { } why
         ? $"{decision.Task.Id}: {why.Text.WithoutAmounts()}"

@@ -8,9 +8,6 @@ public sealed partial class RaftSimulation
 {
     private const int Clients = 4;
 
-    // The average time between two operations of a client.
-    private const long ThinkTime = 400 * Millisecond;
-
     // The time in which the group must work again after the faults end.
     private const long MaxRecoveryTime = 60 * Second;
     private static readonly string[] Keys = [.. Enumerable.Range(0, RegisterMachine.Registers).Select(static k => ((char)('a' + k)).ToString())];
@@ -36,7 +33,7 @@ public sealed partial class RaftSimulation
         }
     }
 
-    private void ScheduleOperation(int client) => _loop.After(1 + Below(2 * ThinkTime), () => NextOperation(client));
+    private void ScheduleOperation(int client) => _loop.After(1 + Below(2 * _options.ThinkTime.Ticks), () => NextOperation(client));
 
     private bool Begin(int client)
     {

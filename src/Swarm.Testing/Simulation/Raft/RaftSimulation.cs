@@ -135,7 +135,7 @@ public sealed partial class RaftSimulation
         for (int client = 0; client < Clients; client++)
         {
             int number = client;
-            _loop.After(Below(ThinkTime), () => NextOperation(number));
+            _loop.After(Below(_options.ThinkTime.Ticks), () => NextOperation(number));
         }
 
         _loop.After(5 * Second, ReportHealth);

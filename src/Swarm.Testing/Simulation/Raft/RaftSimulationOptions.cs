@@ -36,6 +36,9 @@ public sealed class RaftSimulationOptions
     /// </summary>
     internal bool LostMajority { get; set; }
 
+    /// <summary>Gets or sets the average time between two operations of a client.</summary>
+    internal TimeSpan ThinkTime { get; set; } = TimeSpan.FromMilliseconds(400);
+
     /// <summary>
     /// Gets or sets an object that adds errors to the members, to test whether the simulation detects them. Null by default.
     /// </summary>
