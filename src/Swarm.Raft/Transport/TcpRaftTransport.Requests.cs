@@ -1,14 +1,20 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+
 namespace Swarm.Raft;
 
-/// <summary>Sends requests of the program to other members, for example to forward a proposal to the leader.</summary>
+/// <summary>
+/// Sends requests of the program to other members, for example to forward a proposal to the leader. Also exchanges reports with members that have
+/// not started, or that belong to another history. Only reports are possible before <see cref="Start"/>.
+/// </summary>
 public sealed partial class TcpRaftTransport
 {
-    private readonly Dictionary<ulong, Stack<PeerConnection>> _idleConnections = [];
+    private readonly Dictionary<ulong, Stack<TcpPeerConnection>> _idleConnections = [];
+    private Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? _onReport;
 
     /// <summary>
     /// Sends a request to another member, which responds with its <see cref="TcpRaftTransportOptions.OnRequest"/>. The request is sent at
-    /// most once.
+    /// most once. Up to 32 requests run at the same time, and further calls wait.
     /// </summary>
     /// <param name="member">The id of the member.</param>
     /// <param name="request">The request: any data of up to <see cref="TcpRaftTransportOptions.MaxMessageBytes"/> bytes.</param>
@@ -45,7 +51,7 @@ public sealed partial class TcpRaftTransport
 
     private async Task<byte[]> RequestOnceAsync(ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
-        PeerConnection? connection = TakeIdleConnection(member) ?? await OpenAsync(member, ConnectionKind.Requests, stop);
+        TcpPeerConnection? connection = TakeIdleConnection(member) ?? await OpenAsync(member, ConnectionKind.Requests, stop);
         try
         {
             byte[] response = await ExchangeAsync(connection, member, request, stop);
@@ -62,7 +68,7 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private async Task<byte[]> ExchangeAsync(PeerConnection connection, ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
+    private async Task<byte[]> ExchangeAsync(TcpPeerConnection connection, ulong member, ReadOnlyMemory<byte> request, CancellationToken stop)
     {
         try
         {
@@ -77,7 +83,7 @@ public sealed partial class TcpRaftTransport
     }
 
     private async Task RespondAsync(
-        PeerConnection connection, Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? respond, CancellationToken stop)
+        TcpPeerConnection connection, Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>>? respond, CancellationToken stop)
     {
         while (respond is not null)
         {
@@ -87,11 +93,11 @@ public sealed partial class TcpRaftTransport
         }
     }
 
-    private PeerConnection? TakeIdleConnection(ulong member)
+    private TcpPeerConnection? TakeIdleConnection(ulong member)
     {
         lock (_gate)
         {
-            while (_idleConnections.TryGetValue(member, out Stack<PeerConnection>? idle) && idle.TryPop(out PeerConnection? connection))
+            while (_idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle) && idle.TryPop(out TcpPeerConnection? connection))
             {
                 if (!connection.IsClosed)
                 {
@@ -105,7 +111,7 @@ public sealed partial class TcpRaftTransport
         return null;
     }
 
-    private bool TryKeep(ulong member, PeerConnection connection)
+    private bool TryKeep(ulong member, TcpPeerConnection connection)
     {
         lock (_gate)
         {
@@ -114,9 +120,9 @@ public sealed partial class TcpRaftTransport
                 return false;
             }
 
-            if (!_idleConnections.TryGetValue(member, out Stack<PeerConnection>? idle))
+            if (!_idleConnections.TryGetValue(member, out Stack<TcpPeerConnection>? idle))
             {
-                _idleConnections.Add(member, idle = new Stack<PeerConnection>());
+                _idleConnections.Add(member, idle = new Stack<TcpPeerConnection>());
             }
 
             idle.Push(connection);
@@ -128,7 +134,7 @@ public sealed partial class TcpRaftTransport
     {
         lock (_gate)
         {
-            foreach (PeerConnection connection in _idleConnections.Values.SelectMany(static idle => idle))
+            foreach (TcpPeerConnection connection in _idleConnections.Values.SelectMany(static idle => idle))
             {
                 connection.Dispose();
             }
@@ -136,4 +142,53 @@ public sealed partial class TcpRaftTransport
             _idleConnections.Clear();
         }
     }
+
+    /// <summary>Gets the addresses of the members that connected to this member.</summary>
+    internal IReadOnlyList<string> Callers
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return [.. _reported.Values];
+            }
+        }
+    }
+
+    /// <summary>Starts to listen, and responds only to requests for reports. <see cref="Start"/> then adds everything else.</summary>
+    /// <param name="respond">Responds to <see cref="AskAsync"/>.</param>
+    /// <exception cref="IOException">The address is in use, or does not belong to this machine.</exception>
+    internal void Open(Func<ReadOnlyMemory<byte>, CancellationToken, Task<ReadOnlyMemory<byte>>> respond)
+    {
+        _onReport = respond;
+        Listen();
+    }
+
+    /// <summary>Sets the identity of this member. Call this before <see cref="Start"/>.</summary>
+    internal void Identify(ulong id, ulong history) => Options = Options with { Id = id, History = history };
+
+    /// <summary>Sends a request for a report to an address.</summary>
+    /// <returns>The response; null if nobody responds there.</returns>
+    internal async Task<ReadOnlyMemory<byte>?> AskAsync(string address, ReadOnlyMemory<byte> request, CancellationToken stop)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop, _stop.Token);
+        limit.CancelAfter(Options.Timeout);
+        try
+        {
+            var hello = new Hello(ConnectionKind.Reports, Options.Group, Options.History, Options.Id, 0, Options.AdvertisedAddress ?? "");
+            using TcpPeerConnection connection = await TcpPeerConnection.OpenAsync(Options, address, hello, limit.Token);
+            connection.Write(request.Span);
+            await connection.FlushAsync(limit.Token);
+            return await connection.ReadAsync(Options.MaxMessageBytes, limit.Token);
+        }
+        catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
+        {
+            return null;
+        }
+    }
+
+    private string DescribeHistories(in Hello hello) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"member {Options.Id} and member {hello.From} have different histories of the group '{Options.Group}': {Options.History:x} and {hello.History:x}. " +
+        $"Their data is different. Find out which members have the right data. Then stop the others, delete their directories and start them again");
 }

@@ -5,6 +5,9 @@ namespace Swarm.Raft;
 public sealed partial class TcpRaftTransport
 {
     private const int ChunkBytes = 256 * 1024;
+
+    // The time in which the receiver must make a snapshot durable, after its last chunk.
+    private static readonly TimeSpan SnapshotEndTimeout = TimeSpan.FromSeconds(60);
     private readonly Dictionary<ulong, CancellationTokenSource> _sending = [];
 
     /// <inheritdoc/>
@@ -53,7 +56,7 @@ public sealed partial class TcpRaftTransport
     private async Task SendSnapshotAsync(RaftMessage message, Func<Stream?> open, CancellationTokenSource limit)
     {
         await using Stream content = open() ?? throw new IOException("a newer snapshot has replaced it");
-        using PeerConnection connection = await OpenAsync(message.To, ConnectionKind.Snapshot, limit.Token);
+        using TcpPeerConnection connection = await OpenAsync(message.To, ConnectionKind.Snapshot, limit.Token);
         connection.Write(message);
         byte[] chunk = new byte[ChunkBytes];
         int read;
@@ -66,11 +69,11 @@ public sealed partial class TcpRaftTransport
         }
         while (read > 0);
 
-        limit.CancelAfter(Options.SnapshotEndTimeout);
+        limit.CancelAfter(SnapshotEndTimeout);
         _ = await connection.ReadAsync(0, limit.Token);
     }
 
-    private async Task ReceiveSnapshotAsync(PeerConnection connection, CancellationToken stop)
+    private async Task ReceiveSnapshotAsync(TcpPeerConnection connection, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
         limit.CancelAfter(Options.Timeout);

@@ -100,7 +100,7 @@ public sealed class MemberStartTests
     public void MemberThatAcceptedTheList_StartsWithIt_AlsoIfOnlyAMemberThatJoinedLaterResponds()
     {
         AskAll();
-        var joined = new MemberRecord(99) { History = _members[1].Record.History, Id = 99 };
+        var joined = new DirectoryRecord(99) { History = _members[1].Record.History, Id = 99 };
         MemberReport report = Report(1, 1) with { Record = joined, Members = [new ReportedMember(3, true, "c:1")] };
 
         _members[3].Receive("d:1", report, _members[3].Version);
@@ -206,9 +206,9 @@ public sealed class MemberStartTests
     {
         // Member 5 replaces member 1. Member 2 was lost before the others knew that.
         var members = new ConfState([2, 3, 4, 5], votersOutgoing: [1, 2, 3, 4]);
-        ReportedMember[] reported = [.. members.Members().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
+        ReportedMember[] reported = [.. members.AllIds().Select(id => ReportedMember.Create(members, id, id == 5 ? "1" : $"{id}"))];
         MemberReport Create(ulong address, ulong id) => MemberReport.Decode(
-            new MemberReport(address, new MemberRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode());
+            new MemberReport(address, new DirectoryRecord(99 + address) { Id = id }) { Members = id == 0 ? [] : reported }.Encode());
 
         Assert.Equal([1UL, 2UL], MemberReport.FindLostMajority(new Dictionary<string, MemberReport>
         {
@@ -220,7 +220,7 @@ public sealed class MemberStartTests
     public void MemberThatContinuesAlone_IsTheVoterWithTheLongestLog()
     {
         static MemberReport Create(ulong id, ulong applied, ulong term, ulong index, bool isVoter = true) => MemberReport.Decode(
-            new MemberReport(id, new MemberRecord(id) { Id = id })
+            new MemberReport(id, new DirectoryRecord(id) { Id = id })
             {
                 Applied = applied,
                 Last = (term, index),
@@ -237,11 +237,13 @@ public sealed class MemberStartTests
     [Fact]
     public void MemberThatStillRuns_IsNotReplaced()
     {
-        static ConfChangeV2? Replace(bool isRunning) => MemberStart.Replace(
-            new RaftStatus(
-                1, new HardState(1, 1, 5), new SoftState(1, RaftRole.Leader), 1, 5, 5, new ConfState([1, 2, 3]), 0,
-                [new MemberStatus(2, 5, 6, ProgressState.Replicate, isRunning, IsLearner: false)]),
-            99, [2], 100, default);
+        static ConfChangeV2? Replace(bool isRunning) => MembershipRules.Replace(
+            new RaftStatus
+            {
+                Id = 1, HardState = new HardState(1, 1, 5), SoftState = new SoftState(1, RaftRole.Leader), Configuration = new ConfState([1, 2, 3]),
+                Members = [new MemberStatus { Id = 2, Match = 5, RecentActive = isRunning }],
+            },
+            99, [2], default);
 
         Assert.Null(Replace(isRunning: true));
         Assert.Equal([new ConfChangeSingle(ConfChangeType.AddLearnerNode, 99)], Replace(isRunning: false)!.Changes);

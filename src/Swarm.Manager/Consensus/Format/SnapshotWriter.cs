@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
+using Extension = Swarm.Api.Objects.Extension;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Writes the state of a cluster as the protobuf message <c>docker.swarmkit.v1.Snapshot</c>. Protobuf libraries write a message of at most
+/// 2 GiB. This class has no limit, because it writes one object at a time. It needs memory for the largest object only.
+/// </summary>
+internal static class SnapshotWriter
+{
+    private const int MaxHeadBytes = 11;
+
+    /// <summary>Writes a snapshot.</summary>
+    /// <param name="content">The stream to write to.</param>
+    /// <param name="membership">The members of the Raft group.</param>
+    /// <param name="state">The objects.</param>
+    /// <param name="cancellationToken">Cancels the writing between two objects.</param>
+    /// <exception cref="InvalidOperationException">An object was modified at the same time. The content is not valid.</exception>
+    public static void Write(Stream content, ClusterSnapshot membership, IStoreReader state, CancellationToken cancellationToken = default)
+    {
+        // The length of all objects comes before the first object.
+        long length = 0;
+        foreach (SnapshotField field in SnapshotFields.All)
+        {
+            foreach (IStoreObject o in field.GetObjects(state))
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                length += 1 + CodedOutputStream.ComputeMessageSize(o);
+            }
+        }
+
+        byte[] buffer = new byte[64 * 1024];
+        WriteMessage(content, ref buffer, Snapshot.MembershipFieldNumber, membership);
+        content.Write(buffer, 0, WriteHead(buffer, Snapshot.StoreFieldNumber, length));
+        long written = 0;
+        foreach (SnapshotField field in SnapshotFields.All)
+        {
+            foreach (IStoreObject o in field.GetObjects(state))
+            {
+                cancellationToken.ThrowIfCancellationRequested();
+                written += WriteMessage(content, ref buffer, field.Number, o);
+            }
+        }
+
+        // With a wrong length, nobody could read the snapshot. The caller must not delete the log then.
+        if (written != length)
+        {
+            throw new InvalidOperationException(
+                $"the objects of a snapshot have {written} bytes instead of {length}: an object was modified at the same time");
+        }
+    }
+
+    private static int WriteMessage(Stream content, ref byte[] buffer, int field, IMessage message)
+    {
+        int size = message.CalculateSize();
+        if (buffer.Length - MaxHeadBytes < size)
+        {
+            buffer = new byte[size + MaxHeadBytes];
+        }
+
+        int head = WriteHead(buffer, field, size);
+        message.WriteTo(buffer.AsSpan(head, size));
+        content.Write(buffer, 0, head + size);
+        return head + size;
+    }
+
+    // Writes the tag and the length of a field. All field numbers are below 16, so a tag has one byte.
+    private static int WriteHead(byte[] buffer, int field, long length)
+    {
+        buffer[0] = (byte)WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited);
+        int at = 1;
+        for (; length > 0x7f; length >>= 7)
+        {
+            buffer[at++] = (byte)(length | 0x80);
+        }
+
+        buffer[at++] = (byte)length;
+        return at;
+    }
+}
+
+/// <summary>The fields of the message <c>StoreSnapshot</c>, in the order of their numbers. Each contains all objects of a kind.</summary>
+internal static class SnapshotFields
+{
+    public static readonly IReadOnlyList<SnapshotField> All =
+    [
+        new(StoreSnapshot.NodesFieldNumber, Node.Parser, static state => state.All<Node>()),
+        new(StoreSnapshot.ServicesFieldNumber, Service.Parser, static state => state.All<Service>()),
+        new(StoreSnapshot.NetworksFieldNumber, Network.Parser, static state => state.All<Network>()),
+        new(StoreSnapshot.TasksFieldNumber, ApiTask.Parser, static state => state.All<ApiTask>()),
+        new(StoreSnapshot.ClustersFieldNumber, Cluster.Parser, static state => state.All<Cluster>()),
+        new(StoreSnapshot.SecretsFieldNumber, Secret.Parser, static state => state.All<Secret>()),
+        new(StoreSnapshot.ResourcesFieldNumber, Resource.Parser, static state => state.All<Resource>()),
+        new(StoreSnapshot.ExtensionsFieldNumber, Extension.Parser, static state => state.All<Extension>()),
+        new(StoreSnapshot.ConfigsFieldNumber, Config.Parser, static state => state.All<Config>()),
+        new(StoreSnapshot.VolumesFieldNumber, Volume.Parser, static state => state.All<Volume>()),
+    ];
+
+    /// <summary>Finds a field. Returns null for a field of a newer version.</summary>
+    public static SnapshotField? Find(int number) => number >= 1 && number <= All.Count ? All[number - 1] : null;
+}
+
+/// <summary>One field of <c>StoreSnapshot</c>.</summary>
+/// <param name="Number">The number of the field.</param>
+/// <param name="Parser">Reads one object.</param>
+/// <param name="GetObjects">Gets the objects of this kind from a state.</param>
+internal sealed record SnapshotField(int Number, MessageParser Parser, Func<IStoreReader, IEnumerable<IStoreObject>> GetObjects);

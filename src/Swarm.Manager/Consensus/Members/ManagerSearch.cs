@@ -1,0 +1,195 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Raft;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Searches for other managers while this manager has no leader. A leader does the same while it receives nothing from a member. The search
+/// calls all known addresses. Each manager that responds stores the address of this manager, and returns the addresses that it knows. It
+/// also reports whether this manager still belongs to the Raft group. Runs in its mailbox.
+/// </summary>
+/// <param name="consensus">The Raft node and its members.</param>
+/// <param name="address">The address at which other managers reach this manager, as HOST:PORT.</param>
+/// <param name="mailbox">Runs the work. Also provides the clock.</param>
+/// <param name="logger">Receives a message for each manager that was found at a new address.</param>
+internal sealed class ManagerSearch(ManagerConsensus consensus, string address, Mailbox mailbox, ILogger logger) : IAsyncDisposable
+{
+    /// <summary>The maximum number of addresses to call in one round.</summary>
+    public const int MaxAddresses = 64;
+
+    // A normal election takes less time than this.
+    private const int ElectionTimeouts = 2;
+
+    // A member can be off for days. The cluster works without it.
+    private static readonly TimeSpan MemberSearchInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinLeaderSearchInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxLeaderSearchInterval = TimeSpan.FromSeconds(5);
+    private readonly CancellationTokenSource _stopping = new();
+    private string[] _received = [];
+    private ITimer? _timer;
+    private DateTimeOffset? _missingSince;
+    private DateTimeOffset _nextSearch = DateTimeOffset.MinValue;
+    private GrowingDelay? _leaderSearch;
+    private Task _searching = Task.CompletedTask;
+
+    /// <summary>Starts to check whether the managers reach each other.</summary>
+    public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, CheckInterval, CheckInterval);
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        _timer?.Dispose();
+        await mailbox.RunAsync(async () =>
+        {
+            _stopping.Cancel();
+            await _searching;
+        });
+        _stopping.Dispose();
+    }
+
+    private void Check()
+    {
+        if (_searching.IsCompleted && !_stopping.IsCancellationRequested)
+        {
+            _searching = CheckAsync();
+        }
+    }
+
+    private async Task CheckAsync()
+    {
+        bool hasLeader = consensus.Node.Leader != 0;
+        if (hasLeader && !await HasLostMemberAsync())
+        {
+            (_missingSince, _leaderSearch, _received) = (null, null, []);
+            return;
+        }
+
+        DateTimeOffset now = mailbox.Time.GetUtcNow();
+        DateTimeOffset since = _missingSince ??= now;
+        if (now - since >= ElectionTimeouts * consensus.Node.ElectionTimeout && (now >= _nextSearch || (!hasLeader && _leaderSearch is null)))
+        {
+            if (!hasLeader)
+            {
+                _leaderSearch ??= new GrowingDelay(mailbox.Time, MinLeaderSearchInterval, MaxLeaderSearchInterval);
+            }
+
+            _nextSearch = now + (hasLeader ? MemberSearchInterval : _leaderSearch!.Next());
+            await SearchAsync();
+        }
+    }
+
+    // After a new address of this leader, a member can receive its messages, but sends the responses to the old address.
+    private async Task<bool> HasLostMemberAsync()
+    {
+        try
+        {
+            return consensus.Node.Leader == consensus.RaftId
+                && (await consensus.Node.GetStatusAsync()).Members.Any(m => m.Id != consensus.RaftId && !m.RecentActive);
+        }
+        catch (RaftException)
+        {
+            // The Raft node has stopped.
+            return false;
+        }
+    }
+
+    private async Task SearchAsync()
+    {
+        try
+        {
+            IReadOnlyList<string> known = await consensus.FindManagers(_stopping.Token);
+            IEnumerable<string> members = consensus.Members.All
+                .Where(m => m.RaftId != consensus.RaftId)
+                .Select(m => consensus.Members.Find(m.RaftId)?.Address ?? "");
+
+            // Start all calls before the first result. An unreachable address must not delay the others.
+            Task<IReadOnlyList<string>>[] calls = [.. members.Concat(_received).Concat(known)
+                .Where(a => a.Length > 0 && a != address)
+                .Distinct(StringComparer.Ordinal)
+                .Take(MaxAddresses)
+                .Select(ExchangeAsync)];
+            var received = new SortedSet<string>(StringComparer.Ordinal);
+            foreach (Task<IReadOnlyList<string>> call in calls)
+            {
+                received.UnionWith(await call);
+            }
+
+            _received = [.. received.Take(MaxAddresses)];
+        }
+        catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
+        {
+            // The manager is stopping.
+        }
+        catch (Exception e)
+        {
+            // The host program can replace FindManagers, so any error is possible. The next round tries again.
+            ConsensusLog.ManagersNotFound(logger, e.Message);
+        }
+    }
+
+    // Returns the addresses that the manager at this address knows. Empty if no manager responds there.
+    private async Task<IReadOnlyList<string>> ExchangeAsync(string at)
+    {
+        try
+        {
+            await using IRpcConnection connection = consensus.Connector.Connect(at, SwarmRoleNames.Manager);
+            DateTime deadline = mailbox.Time.GetUtcNow().UtcDateTime + ManagerProbe.Timeout;
+            var options = new CallOptions(deadline: deadline, cancellationToken: _stopping.Token);
+            ExchangeResponse response = await new ManagerLocator.ManagerLocatorClient(connection.Invoker).ExchangeAsync(
+                new ExchangeRequest { RaftId = consensus.RaftId, Addr = address }, options);
+            OnResponse(response);
+            return [.. response.Managers];
+        }
+        catch (RpcException e)
+        {
+            if (RpcErrors.IsNodeRemovedError(RpcErrors.ToErrorCode(e.StatusCode), e.Status.Detail)
+                && consensus.Members.All.FirstOrDefault(m => consensus.Members.Find(m.RaftId)?.Address == at) is { } member)
+            {
+                consensus.Members.ReportRemoved(member.RaftId, withNode: true);
+            }
+        }
+        catch (SwarmException)
+        {
+            // The address is not valid.
+        }
+
+        return [];
+    }
+
+    private void OnResponse(ExchangeResponse response)
+    {
+        RaftMemberTable members = consensus.Members;
+        if (response.RaftId == consensus.RaftId || members.Find(response.RaftId) is not { } peer)
+        {
+            return;
+        }
+
+        if (response.Addr.Length > 0 && response.Addr != peer.Address)
+        {
+            ConsensusLog.ManagerFound(logger, peer.NodeId, response.Addr);
+            members.ReportAddress(response.RaftId, response.Addr);
+        }
+
+        if (response.RemovedByMajority)
+        {
+            members.ReportRemovedByMajority();
+        }
+        else if (response.Removed)
+        {
+            members.ReportRemoved(response.RaftId, withNode: false);
+        }
+        else
+        {
+            members.ReportMember(response.RaftId);
+        }
+    }
+}

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft;
+
+/// <summary>
+/// A member received information that contradicts its committed state. Its disk lost or changed entries, or two members use the same id.
+/// Stop the member. Then repair its state directory, or remove the member and add a new one.
+/// </summary>
+public sealed class RaftStateException : Exception
+{
+    /// <summary>Creates the exception.</summary>
+    /// <param name="message">The contradiction.</param>
+    public RaftStateException(string message)
+        : base(message)
+    {
+    }
+}

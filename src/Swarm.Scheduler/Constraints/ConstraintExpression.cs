@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Scheduler;
+
+/// <summary>A placement constraint: KEY==VALUE or KEY!=VALUE. Immutable.</summary>
+/// <remarks>
+/// The keys are node.id, node.hostname, node.ip (an address or a subnet), node.role, node.platform.os, node.platform.arch, node.labels.NAME
+/// and engine.labels.NAME.
+/// </remarks>
+public sealed class ConstraintExpression
+{
+    private readonly NodeAttribute _attribute;
+
+    private ConstraintExpression(string key, ConstraintOperator @operator, string value)
+    {
+        Key = key;
+        _attribute = new NodeAttribute(key);
+        Operator = @operator;
+        Value = value;
+    }
+
+    /// <summary>Gets the key, as written by the user.</summary>
+    public string Key { get; }
+
+    /// <summary>Gets the operator.</summary>
+    public ConstraintOperator Operator { get; }
+
+    /// <summary>Gets the value, as written by the user.</summary>
+    public string Value { get; }
+
+    /// <summary>Parses a constraint.</summary>
+    /// <param name="text">The text. Spaces around the key, the operator and the value are ignored.</param>
+    /// <returns>The constraint.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: the text is not a constraint. The message explains the error.</exception>
+    public static ConstraintExpression Parse(string text) =>
+        TryParse(text, out ConstraintExpression? expression, out string? error)
+            ? expression
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, error);
+
+    /// <summary>Parses a list of constraints.</summary>
+    /// <param name="texts">The texts.</param>
+    /// <returns>The constraints, in the same order.</returns>
+    /// <exception cref="SwarmException">
+    /// InvalidArgument: a text is not a constraint. The message contains the text and the error.
+    /// </exception>
+    public static IReadOnlyList<ConstraintExpression> ParseAll(IEnumerable<string> texts) => [.. texts.Select(Parse)];
+
+    /// <summary>Parses a constraint.</summary>
+    /// <param name="text">The text.</param>
+    /// <param name="expression">The constraint.</param>
+    /// <param name="error">The error, in one line.</param>
+    /// <returns>False if the text is not a constraint.</returns>
+    public static bool TryParse(
+        string text, [NotNullWhen(true)] out ConstraintExpression? expression, [NotNullWhen(false)] out string? error)
+    {
+        expression = null;
+        if (!PlacementConstraint.TryParse(text, out PlacementConstraint? parts, out error))
+        {
+            return false;
+        }
+
+        ConstraintOperator @operator = parts.IsEqual ? ConstraintOperator.Equal : ConstraintOperator.NotEqual;
+        expression = new ConstraintExpression(parts.Key, @operator, parts.Value);
+        return true;
+    }
+
+    /// <summary>Checks whether a node meets the constraint. No node meets a constraint with an unknown key.</summary>
+    /// <param name="node">The node.</param>
+    /// <returns>True if the node meets the constraint.</returns>
+    public bool Matches(Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        bool? same = _attribute.Of(node) switch
+        {
+            null => null,
+            { } address when _attribute.Kind == NodeAttribute.Source.Address => AddressMatch.Test(Value, address),
+            { } actual => string.Equals(actual, Value, StringComparison.OrdinalIgnoreCase),
+        };
+        return same is { } known && known == (Operator == ConstraintOperator.Equal);
+    }
+
+    /// <summary>
+    /// Checks whether a task can stay on its node. The task can stay while the node has not reported the value that the constraint compares.
+    /// </summary>
+    /// <param name="node">The node.</param>
+    /// <returns>False if the node is known to violate the constraint.</returns>
+    public bool Allows(Node node) => Matches(node) || !_attribute.IsKnown(node);
+
+    /// <inheritdoc/>
+    public override string ToString() => Key + (Operator == ConstraintOperator.Equal ? "==" : "!=") + Value;
+}
+
+/// <summary>Compares the address of a node with an address or a subnet.</summary>
+internal static class AddressMatch
+{
+    /// <summary>Whether an address equals the desired address or is in the desired subnet. Null if the desired text is invalid.</summary>
+    public static bool? Test(string desired, string address)
+    {
+        int slash = desired.IndexOf('/', StringComparison.Ordinal);
+        IPAddress? target = Read(slash < 0 ? desired : desired[..slash]);
+        int prefix = -1;
+        bool prefixIsWrong = slash >= 0
+            && !int.TryParse(desired.AsSpan(slash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out prefix);
+        if (target is null || prefixIsWrong)
+        {
+            return null;
+        }
+
+        byte[] network = target.GetAddressBytes();
+        if (prefix > network.Length * 8)
+        {
+            return null;
+        }
+
+        return Read(address) is { } actual && SameBits(network, actual.GetAddressBytes(), slash < 0 ? network.Length * 8 : prefix);
+    }
+
+    private static bool SameBits(byte[] left, byte[] right, int bits)
+    {
+        if (left.Length != right.Length)
+        {
+            return false;
+        }
+
+        int whole = bits / 8;
+        int rest = bits % 8;
+        return left.AsSpan(0, whole).SequenceEqual(right.AsSpan(0, whole))
+            && (rest == 0 || (left[whole] ^ right[whole]) >> (8 - rest) == 0);
+    }
+
+    /// <summary>Parses only the usual notation. The parser of .NET also accepts texts such as "1" and "0x7f.1".</summary>
+    private static IPAddress? Read(string text)
+    {
+        bool usual = (text.Contains(':', StringComparison.Ordinal) && !text.Contains('[', StringComparison.Ordinal))
+            || (text.Count(static c => c == '.') == 3 && text.All(static c => char.IsAsciiDigit(c) || c == '.'));
+        if (!usual || !IPAddress.TryParse(text, out IPAddress? address))
+        {
+            return null;
+        }
+
+        return address.AddressFamily == AddressFamily.InterNetworkV6 && address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address;
+    }
+}
