@@ -19,7 +19,7 @@ internal sealed record ManagerContext(
     string NodeId,
     StoreWriter Writer,
     ManagerStatusList Statuses,
-    ManagerParts Parts,
+    StartStopList Parts,
     IMailboxFactory Mailboxes,
     SeededRandom Random,
     ILoggerFactory Loggers);

@@ -2,7 +2,6 @@
 using System.Reflection;
 using Google.Protobuf;
 using Grpc.Core;
-using Grpc.Core.Interceptors;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
@@ -14,6 +13,7 @@ using Swarm.Rpc;
 using Swarm.Scheduler;
 using Swarm.Security;
 using Swarm.Store;
+using Ext = Swarm.Api.Ext;
 using Serving = Swarm.Api.HealthCheckResponse.Types.ServingStatus;
 
 namespace Swarm.Manager;
@@ -25,7 +25,7 @@ namespace Swarm.Manager;
 /// </summary>
 public sealed class SwarmManager : IAsyncDisposable
 {
-    private readonly ManagerParts _parts = new();
+    private readonly StartStopList _parts = new();
     private readonly DispatcherService _dispatcher;
     private readonly NetworksService _networks;
     private readonly IManagerGroup _group;
@@ -70,111 +70,73 @@ public sealed class SwarmManager : IAsyncDisposable
         options.Validate();
         bootstrap?.Validate();
         loggers ??= NullLoggerFactory.Instance;
-        _mailbox = mailboxes.Create("manager");
-        _issuer = issuer;
+        (_mailbox, _issuer) = (mailboxes.Create("manager"), issuer);
         var random = new SeededRandom(seed);
-        Writer = new StoreWriter(
-            options.Store,
-            log.Writes,
-            [.. OrchestrationControllers.Default(options.PlacementPlugins), .. options.Controllers],
-            mailboxes.Create("store"),
-            random.NextUInt64(),
-            loggers.CreateLogger<StoreWriter>());
+        Func<IController>[] controllers = [.. OrchestrationControllers.Default(options.PlacementPlugins), .. options.Controllers];
+        Writer = new StoreWriter(options.Store, log.Writes, controllers, Box("store"), random.NextUInt64(), Log<StoreWriter>());
         _dispatcher = new DispatcherService(
-            Writer,
-            options.Dispatcher,
-            mailboxes.Create("dispatcher"),
-            nodeId,
-            options.AdvertiseAddress,
-            ids,
-            random.NextUInt64(),
-            loggers.CreateLogger<DispatcherService>());
+            Writer, options.Dispatcher, Box("dispatcher"), nodeId, options.AdvertiseAddress, ids, random.NextUInt64(), Log<DispatcherService>());
         _group = log.Connect(new ManagerContext(options, nodeId, Writer, ManagerStatuses, _parts, mailboxes, random, loggers));
         options.Ca.AcceptManagers |= _group.CanChange;
-        var nodeCa = new NodeCaService(
-            Writer, options.Ca, issuer, mailboxes.Create("ca"), loggers.CreateLogger<NodeCaService>(), options.ExternalAuthority);
-        var roots = new RootRotationManager(
-            Writer, options.Ca, issuer, ManagerStatuses, mailboxes.Create("roots"), loggers.CreateLogger<RootRotationManager>());
-        var networkKeys = new NetworkKeyManager(
-            Writer, issuer, mailboxes.Create("network-keys"), loggers.CreateLogger<NetworkKeyManager>());
-        var logBroker = new LogBrokerService(
-            Writer, options.LogBroker, mailboxes.Create("logs"), ids, loggers.CreateLogger<LogBrokerService>());
-        var nodeRequests = new NodeRequestsService(
-            Writer, options.NodeRequests, mailboxes.Create("node-requests"), ids, loggers.CreateLogger<NodeRequestsService>());
-        var watch = new WatchService(Writer, mailboxes.Create("watch"), read: _group.ReadAsync);
-        _networks = new NetworksService(
-            Writer, _dispatcher, options.NetworkStreams, mailboxes.Create("networks"), loggers.CreateLogger<NetworksService>());
-        var volumes = new VolumeManager(
-            Writer, options.VolumePlugins, options.VolumeCallTimeout, mailboxes.Create("volumes"), loggers.CreateLogger<VolumeManager>());
-        _group.OnFailure(watch.End);
+        (TimeProvider time, IExternalAuthority? external) = (_mailbox.Time, options.ExternalAuthority);
+        Func<CancellationToken, Task<StoreView>> read = _group.ReadAsync;
+
+        // The services that start and stop with the manager, in this order.
         _parts.Add(StartDispatcher, _dispatcher.DisposeAsync);
-        _parts.Add(nodeCa.Start, nodeCa.DisposeAsync);
-        _parts.Add(roots.Start, roots.DisposeAsync);
-        _parts.Add(networkKeys.Start, networkKeys.DisposeAsync);
-        _parts.Add(logBroker.Start, logBroker.DisposeAsync);
-        _parts.Add(nodeRequests.Start, nodeRequests.DisposeAsync);
-        _parts.Add(watch.Start, watch.DisposeAsync);
-        _parts.Add(_networks.Start, _networks.DisposeAsync);
-        _parts.Add(volumes.Start, volumes.DisposeAsync);
+        var nodeCa = _parts.Add(new NodeCaService(Writer, options.Ca, issuer, Box("ca"), Log<NodeCaService>(), external));
+        _parts.Add(new RootRotationManager(Writer, options.Ca, issuer, ManagerStatuses, Box("roots"), Log<RootRotationManager>()));
+        _parts.Add(new NetworkKeyManager(Writer, issuer, Box("network-keys"), Log<NetworkKeyManager>()));
+        var logBroker = _parts.Add(new LogBrokerService(Writer, options.LogBroker, Box("logs"), ids, Log<LogBrokerService>()));
+        var requests = _parts.Add(new NodeRequestsService(Writer, options.NodeRequests, Box("node-requests"), ids, Log<NodeRequestsService>()));
+        var watch = _parts.Add(new WatchService(Writer, Box("watch"), read: read));
+        _networks = _parts.Add(new NetworksService(Writer, _dispatcher, options.NetworkStreams, Box("networks"), Log<NetworksService>()));
+        _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
+        _group.OnFailure(watch.End);
         foreach (Func<IReactor> create in options.Reactors)
         {
-            var reactor = new ReactorRunner(create, Writer, mailboxes.Create("reactor"), loggers.CreateLogger<SwarmManager>());
-            _parts.Add(reactor.Start, reactor.DisposeAsync);
+            _parts.Add(new ReactorRunner(create, Writer, Box("reactor"), Log<SwarmManager>()));
         }
 
         if (bootstrap is not null)
         {
-            var writer = new BootstrapWriter(bootstrap, Writer, mailboxes.Create("bootstrap"), loggers.CreateLogger<SwarmManager>());
+            var writer = new BootstrapWriter(bootstrap, Writer, Box("bootstrap"), Log<SwarmManager>());
             _parts.Add(writer.Start, writer.DisposeAsync);
         }
 
-        var backups = new BackupService(
-            Writer,
-            _mailbox.Time,
-            $"Swarm.Manager {Version}",
-            _group.ReadAsync,
-            new BackupOptions { MaxEntryBytes = options.Store.MaxEntryBytes },
-            loggers.CreateLogger<BackupService>());
-        var clients = new ClientsService(
-            Writer, issuer, _mailbox.Time, ManagerStatuses, _group.ReadAsync, options.Clients, loggers.CreateLogger<ClientsService>(),
-            options.ExternalAuthority);
-        Interceptor[] clientRules = [new ClientCheck(this), new ReadOnlyFilter()];
-        var control = new ControlService(
-            Writer, issuer, new ControlServiceOptions { CanChangeManagers = _group.CanChange }, ManagerStatuses, _group.ReadAsync,
-            options.ExternalAuthority, _mailbox.Time);
+        var backupLimits = new BackupOptions { MaxEntryBytes = options.Store.MaxEntryBytes };
+        var controlLimits = new ControlServiceOptions { CanChangeManagers = _group.CanChange };
+        PlacementOptions placement = new PlacementOptions().WithPlugins(options.PlacementPlugins);
         string[] features =
-        [
-            NodeShutdown.Feature, BackupService.Feature, ClientsService.Feature, NetworksService.Feature,
-            .. _group.Features, .. options.Features,
-        ];
-        LocalServices = _group.ToLocalServices(
+            [NodeShutdown.Feature, BackupService.Feature, ClientsService.Feature, NetworksService.Feature, .. _group.Features, .. options.Features];
+        LocalServices = _group.ToLocalServices(new SecuredServices(this,
         [
             Dispatcher.BindService(_dispatcher),
             CA.BindService(new CaService(Writer)),
             NodeCA.BindService(nodeCa),
             LogBroker.BindService(logBroker),
-            Logs.BindService(new LogsService(logBroker)).With(clientRules),
-            Api.Ext.NodeRequests.BindService(nodeRequests),
-            Api.Ext.Exec.BindService(new ExecService(nodeRequests)).With(clientRules),
-            Api.Ext.Usage.BindService(new UsageService(nodeRequests)).With(clientRules),
-            Api.Ext.Images.BindService(new ImagesService(nodeRequests)).With(clientRules),
-            Control.BindService(control).With([.. clientRules, new TraceFilter(_mailbox.Time)]),
+            Logs.BindService(new LogsService(logBroker)),
+            Ext.NodeRequests.BindService(requests),
+            Ext.Exec.BindService(new ExecService(requests)),
+            Ext.Usage.BindService(new UsageService(requests)),
+            Ext.Images.BindService(new ImagesService(requests)),
+            Control.BindService(new ControlService(Writer, issuer, controlLimits, ManagerStatuses, read, external, time)).With(new TraceFilter(time)),
             ResourceAllocator.BindService(new ResourceAllocatorService(Writer, options.MaxNetworkAttachments)),
             Api.Health.BindService(_health),
-            Api.Ext.Departure.BindService(new NodeShutdownService(_dispatcher)),
-            Api.Watch.BindService(watch).With(clientRules),
-            Api.Ext.Backup.BindService(backups),
-            Api.Ext.Clients.BindService(clients),
-            Api.Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)).With(clientRules),
-            Api.Ext.Rebalancing.BindService(
-                new RebalanceService(Writer, _mailbox.Time, new PlacementOptions().WithPlugins(options.PlacementPlugins), _group.ReadAsync))
-                .With(clientRules),
-            Api.Ext.Leases.BindService(new LeaseService(Writer, mailboxes.Create("leases"), _group.ReadAsync)),
+            Ext.Departure.BindService(new NodeShutdownService(_dispatcher)),
+            Api.Watch.BindService(watch),
+            Ext.Backup.BindService(new BackupService(Writer, time, $"Swarm.Manager {Version}", read, backupLimits, Log<BackupService>())),
+            Ext.Clients.BindService(new ClientsService(Writer, issuer, time, ManagerStatuses, read, options.Clients, Log<ClientsService>(), external)),
+            Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)),
+            Ext.Rebalancing.BindService(new RebalanceService(Writer, time, placement, read)),
+            Ext.Leases.BindService(new LeaseService(Writer, Box("leases"), read)),
             _networks.Bind(),
-            Api.Ext.Peer.BindService(new PeerService(Version, features) { NodeId = nodeId }),
-            .. options.Services.Select(service => service.With(clientRules)),
-        ]);
+            Ext.Peer.BindService(new PeerService(Version, features) { NodeId = nodeId }),
+            .. options.Services,
+        ]));
         RemoteServices = _group.ToRemoteServices(LocalServices);
+
+        Mailbox Box(string name) => mailboxes.Create(name);
+        ILogger Log<T>() => loggers.CreateLogger<T>();
     }
 
     private static string Version =>

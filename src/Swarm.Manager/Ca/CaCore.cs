@@ -20,7 +20,6 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private readonly SortedDictionary<long, string> _waiters = [];
     private readonly Dictionary<string, List<long>> _waitersByNode = new(StringComparer.Ordinal);
-    private List<CaOutput> _outputs = [];
     private IStoreReader? _view;
     private bool _isLeader;
 
@@ -30,13 +29,8 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<CaOutput> TakeOutputs()
-    {
-        List<CaOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <summary>This manager became the leader.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -98,7 +92,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     {
         if (_inProgress.Contains(request.NodeId))
         {
-            _outputs.Add(new CaOutput.Post(
+            Outputs.Add(new CaOutput.Post(
                 new CertificateWrite(request.NodeId, request.Request, request.Role, certificate ?? ByteString.Empty, error)));
         }
     }
@@ -145,17 +139,17 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
         Node? node = _view?.Get<Node>(nodeId);
         if (node is null)
         {
-            _outputs.Add(new CaOutput.Respond(request, null, NotFound(nodeId)));
+            Outputs.Respond(request, NotFound(nodeId));
         }
         else if (CertificateWrites.IsFinal(node))
         {
-            _outputs.Add(new CaOutput.Respond(request, CreateResponse(node), null));
+            Outputs.Respond(request, null, CreateResponse(node));
         }
         else if (_waiters.Count >= options.MaxWaiters)
         {
             var error = new SwarmException(
                 SwarmErrorCode.ResourceExhausted, "too many nodes are waiting for certificates. Try again in a moment");
-            _outputs.Add(new CaOutput.Respond(request, null, error));
+            Outputs.Respond(request, error);
         }
         else
         {
@@ -203,7 +197,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
                 long request = long.Parse(subject, CultureInfo.InvariantCulture);
                 string nodeId = _waiters[request];
                 RemoveWaiter(request);
-                _outputs.Add(new CaOutput.Respond(request, CreateResponse(_view!.Get<Node>(nodeId)!), null));
+                Outputs.Respond(request, null, CreateResponse(_view!.Get<Node>(nodeId)!));
             }
         }
 
@@ -240,7 +234,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
             foreach (long request in requests.ToList())
             {
                 RemoveWaiter(request);
-                _outputs.Add(new CaOutput.Respond(request, response, error));
+                Outputs.Respond(request, error, response);
             }
         }
     }
@@ -273,7 +267,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 
             _inProgress.Add(nodeId);
             _timers.Cancel("n:" + nodeId);
-            _outputs.Add(new CaOutput.Sign(nodeId, node.Certificate.Csr, node.Certificate.Role, cluster, crossCertificates));
+            Outputs.Add(new CaOutput.Sign(nodeId, node.Certificate.Csr, node.Certificate.Role, cluster, crossCertificates));
             return true;
         });
     }

@@ -2,12 +2,11 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Core;
 
 namespace Swarm.Manager;
 
 /// <summary>An output of <see cref="CaCore"/>. <see cref="NodeCaService"/> executes it.</summary>
-internal abstract record CaOutput
+internal abstract record CaOutput : ReactorOutput
 {
     /// <summary>
     /// Sign a certificate request, then report the certificate or the error. Nodes that trust only a former root need the cross
@@ -17,7 +16,4 @@ internal abstract record CaOutput
 
     /// <summary>Submit a write to the store, then report the result.</summary>
     public sealed record Post(CertificateWrite Write) : CaOutput;
-
-    /// <summary>Respond to a call that waits for a certificate.</summary>
-    public sealed record Respond(long Request, NodeCertificateStatusResponse? Response, SwarmException? Error) : CaOutput;
 }

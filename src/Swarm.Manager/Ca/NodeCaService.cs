@@ -16,18 +16,16 @@ namespace Swarm.Manager;
 /// The gRPC service that issues node certificates. A new node authenticates with a join token, a member with its current certificate.
 /// Requests are stored in the replicated state, and the current leader signs them. Thread-safe.
 /// </summary>
-public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable
+public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStartable
 {
     private readonly StoreWriter _writer;
     private readonly CaOptions _options;
     private readonly ICertificateIssuer _issuer;
     private readonly CaCore _core;
     private readonly Reactor _reactor;
-    private readonly Dictionary<long, TaskCompletionSource<NodeCertificateStatusResponse>> _waiters = [];
     private readonly ExternalSigner _external;
     private readonly ILogger _logger;
     private (Cluster Cluster, ByteString CrossCertificates, ClusterCa Authority)? _opened;
-    private long _lastNumber;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -53,7 +51,7 @@ public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable
         _external = new ExternalSigner(external, issuer);
         _logger = logger ?? NullLogger.Instance;
         _core = new CaCore(options);
-        _reactor = new Reactor(writer, mailbox, _core, Execute, _logger);
+        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
@@ -90,24 +88,14 @@ public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable
         CancellationToken cancellationToken = context.CancellationToken;
         return _reactor.Mailbox.RunAsync(async () =>
         {
-            long number = ++_lastNumber;
-            var answer = new TaskCompletionSource<NodeCertificateStatusResponse>(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiters.Add(number, answer);
+            long number = _reactor.NextNumber();
             try
             {
-                _reactor.Step(now =>
-                {
-                    _core.AddWaiter(number, request.NodeId, now);
-                    return true;
-                });
-                using (cancellationToken.Register(() => answer.TrySetCanceled(cancellationToken)))
-                {
-                    return await answer.Task;
-                }
+                return await _reactor.WaitForResponseAsync<NodeCertificateStatusResponse>(
+                    number, (_, now) => _core.AddWaiter(number, request.NodeId, now), cancellationToken);
             }
             finally
             {
-                _waiters.Remove(number);
                 _reactor.Step(_ => _core.RemoveWaiter(number));
             }
         });
@@ -116,15 +104,7 @@ public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _reactor.Mailbox.InvokeAsync(() =>
-        {
-            foreach (TaskCompletionSource<NodeCertificateStatusResponse> waiter in _waiters.Values)
-            {
-                waiter.TrySetException(new SwarmException(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager"));
-            }
-
-            return true;
-        });
+        await _reactor.FailCallsAsync(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
         await _reactor.DisposeAsync();
     }
 
@@ -150,18 +130,7 @@ public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable
         _issuer.CheckRequest(request.Csr);
     }
 
-    private void Execute()
-    {
-        for (IReadOnlyList<CaOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
-        {
-            foreach (CaOutput output in outputs)
-            {
-                Execute(output);
-            }
-        }
-    }
-
-    private void Execute(CaOutput output)
+    private void Execute(ReactorOutput output)
     {
         switch (output)
         {
@@ -170,18 +139,6 @@ public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable
                 break;
             case CaOutput.Post post:
                 _reactor.Post("ca.issued", post.Write.Apply, (error, now) => _core.OnPosted(post.Write, error, now));
-                break;
-            case CaOutput.Respond answer
-                when _waiters.TryGetValue(answer.Request, out TaskCompletionSource<NodeCertificateStatusResponse>? waiter):
-                if (answer.Error is null)
-                {
-                    waiter.TrySetResult(answer.Response!);
-                }
-                else
-                {
-                    waiter.TrySetException(answer.Error);
-                }
-
                 break;
         }
     }

@@ -39,7 +39,7 @@ internal interface IManagerGroup
     Task<StoreView> ReadAsync(CancellationToken cancellationToken);
 
     /// <summary>Prepares services for callers on this machine. If this manager is not the leader, calls go to the leader.</summary>
-    IReadOnlyList<ServerServiceDefinition> ToLocalServices(IReadOnlyList<ServerServiceDefinition> services);
+    IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services);
 
     /// <summary>Adds the services that only other managers use.</summary>
     IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices);

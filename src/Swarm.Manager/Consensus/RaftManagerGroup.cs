@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// The group of a manager with a replicated log. It forwards calls to the leader, promotes and demotes managers, and applies the settings
 /// of the cluster to the log.
 /// </summary>
-#pragma warning disable CA1001 // ManagerParts disposes the parts of this class.
+#pragma warning disable CA1001 // StartStopList disposes the parts of this class.
 internal sealed class RaftManagerGroup : IManagerGroup
 #pragma warning restore CA1001
 {
@@ -102,7 +102,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
-    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(IReadOnlyList<ServerServiceDefinition> services) => _forwarding.WrapAll(
+    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => _forwarding.WrapAll(
         [.. services, RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))]);
 
     public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>

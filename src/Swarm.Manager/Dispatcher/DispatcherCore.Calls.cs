@@ -71,7 +71,7 @@ internal sealed partial class DispatcherCore
     }
 
     /// <summary>A stream ended.</summary>
-    public void OnStreamClosed(long stream)
+    public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         _assignments.OnStreamClosed(stream);
         if (_sessions.OnStreamClosed(stream) is { } session)
@@ -164,7 +164,7 @@ internal sealed partial class DispatcherCore
     /// This manager is not the leader, the node is not registered, or the session id is wrong.
     /// </exception>
     public NodeSession CheckSession(string nodeId, string sessionId) =>
-        _view is null ? throw DispatcherErrors.NotLeader() : _sessions.Check(nodeId, sessionId);
+        _view is null ? throw ReactorErrors.NotLeader() : _sessions.Check(nodeId, sessionId);
 
     private void CheckNode(string nodeId, NodeDescription? description)
     {

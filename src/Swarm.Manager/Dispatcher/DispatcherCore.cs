@@ -12,8 +12,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// The deterministic state machine of the dispatcher. It passes each input to the state machines that need it: <see cref="NodeLiveness"/>,
 /// <see cref="NodeSessions"/>, <see cref="AssignmentStreams"/>, <see cref="NodeStatusWrites"/> and <see cref="TaskStatusReports"/>. All
-/// state belongs to one leadership term of this manager. Call <see cref="TakeOutputs"/> after each input, and <see cref="OnTimer"/> at
-/// <see cref="NextTimer"/>. Not thread-safe.
+/// state belongs to one leadership term of this manager. Not thread-safe.
 /// </summary>
 internal sealed partial class DispatcherCore : IReactorCore
 {
@@ -58,10 +57,10 @@ internal sealed partial class DispatcherCore : IReactorCore
     public long LostNodes { get; private set; }
 
     // The latest state. Only the leader has it.
-    private IStoreReader View => _view ?? throw DispatcherErrors.NotLeader();
+    private IStoreReader View => _view ?? throw ReactorErrors.NotLeader();
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<DispatcherOutput> TakeOutputs() => _outputs.Take();
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs => _outputs;
 
     /// <summary>
     /// This manager became the leader. It writes nothing: all nodes keep their status, and can continue their sessions. They get extra time
@@ -82,7 +81,7 @@ internal sealed partial class DispatcherCore : IReactorCore
     /// <summary>This manager is no longer the leader. Closes all streams and clears the state.</summary>
     public void StopLeading()
     {
-        SwarmException error = DispatcherErrors.NotLeader();
+        SwarmException error = ReactorErrors.NotLeader();
         _sessions.Clear(error);
         _assignments.CloseAll(error);
         _taskStatuses.Clear(error);

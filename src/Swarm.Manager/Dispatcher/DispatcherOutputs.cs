@@ -1,38 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Core;
+using Swarm.Api;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
 /// <summary>Collects the outputs of all state machines of the dispatcher, in order. Not thread-safe.</summary>
-internal sealed class DispatcherOutputs
+internal sealed class DispatcherOutputs : ReactorOutputs
 {
-    private List<DispatcherOutput> _outputs = [];
     private long _lastWrite;
-
-    /// <summary>Adds an output.</summary>
-    public void Add(DispatcherOutput output) => _outputs.Add(output);
 
     /// <summary>Adds a write to the store.</summary>
     /// <returns>The number of the write. Its result has the same number.</returns>
     public long Post(DispatcherCommand command)
     {
-        long number = ++_lastWrite;
-        _outputs.Add(new DispatcherOutput.Post(number, command));
-        return number;
+        Add(new DispatcherOutput.Post(++_lastWrite, command));
+        return _lastWrite;
     }
+}
 
-    /// <summary>Closes a stream with an error.</summary>
-    public void Close(long stream, SwarmException error) =>
-        _outputs.Add(new DispatcherOutput.CloseStream(stream, error.Code, error.Message));
+/// <summary>An output of <see cref="DispatcherCore"/>. <see cref="DispatcherService"/> executes it.</summary>
+internal abstract record DispatcherOutput : ReactorOutput
+{
+    /// <summary>Submit a write to the store, then report the result. Keep the order of the writes.</summary>
+    public sealed record Post(long Id, DispatcherCommand Command) : DispatcherOutput;
 
-    /// <summary>Responds to a call. A null error means success.</summary>
-    public void Respond(long request, SwarmException? error) => _outputs.Add(new DispatcherOutput.Respond(request, error));
-
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<DispatcherOutput> Take()
-    {
-        List<DispatcherOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <summary>Request the data of a secret for one task from its driver, then report the response.</summary>
+    public sealed record RequestSecret(long Request, SecretSpec Secret, ApiTask Task) : DispatcherOutput;
 }

@@ -5,7 +5,6 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -19,7 +18,7 @@ namespace Swarm.Manager;
 /// The gRPC service for nodes: sessions, heartbeats, assignments and status reports. It runs a deterministic state machine in its mailbox.
 /// Thread-safe.
 /// </summary>
-public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposable
+public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposable, IStartable
 {
     private readonly DispatcherCore _core;
     private readonly Reactor _reactor;
@@ -27,8 +26,6 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
     private readonly StoreWriter _writer;
     private readonly string _managerNodeId;
     private readonly string _localAddr;
-    private readonly OutgoingStreams _streams;
-    private readonly Dictionary<long, TaskCompletionSource> _reports = [];
     private volatile IReadOnlyList<WeightedPeer> _managers = [];
     private int _connectedNodes;
     private long _lostNodes;
@@ -60,8 +57,7 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
         _writer = writer;
         (_managerNodeId, _localAddr) = (managerNodeId, GetHost(advertiseAddress));
         _core = new DispatcherCore(options, managerNodeId, new SeededRandom(seed), ids);
-        _reactor = new Reactor(writer, mailbox, _core, Execute, logger ?? NullLogger.Instance);
-        _streams = new OutgoingStreams(_reactor, _core.OnDrained, (stream, _) => _core.OnStreamClosed(stream));
+        _reactor = new Reactor(writer, mailbox, _core, logger, Execute) { AfterStep = UpdateStatistics };
     }
 
     /// <summary>Gets the number of connected and lost nodes.</summary>
@@ -86,7 +82,7 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
         NodeDescription? description = request.Description is null
             ? null
             : KnownCertificates.AddSession(request.Description, caller.CertificateDigest);
-        return _streams.ServeAsync(
+        return _reactor.ServeAsync(
             responseStream,
             (stream, now) => _core.OpenSession(stream, caller.NodeId, request.SessionId, description, addr, now),
             context.CancellationToken);
@@ -97,7 +93,7 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
         AssignmentsRequest request, IServerStreamWriter<AssignmentsMessage> responseStream, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _streams.ServeAsync(
+        return _reactor.ServeAsync(
             responseStream,
             (stream, now) => _core.OpenAssignments(stream, nodeId, request.SessionId, now),
             context.CancellationToken);
@@ -117,17 +113,15 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
     public override Task<UpdateTaskStatusResponse> UpdateTaskStatus(UpdateTaskStatusRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return CallCoreAsync(
-            (number, now) => _core.OnStatuses(number, nodeId, request.SessionId, request.Updates, now),
-            new UpdateTaskStatusResponse(),
-            context.CancellationToken);
+        return CallCoreAsync<UpdateTaskStatusResponse>(
+            (number, now) => _core.OnStatuses(number, nodeId, request.SessionId, request.Updates, now), context.CancellationToken);
     }
 
     /// <summary>Processes the announcement that a node will shut down or restart.</summary>
     internal Task<AnnounceResponse> AnnounceAsync(AnnounceRequest request, bool restarts, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return CallCoreAsync(
+        return CallCoreAsync<AnnounceResponse>(
             (number, now) =>
             {
                 if (restarts)
@@ -139,7 +133,6 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
                     _core.OnNodeShutdown(number, nodeId, request.SessionId);
                 }
             },
-            new AnnounceResponse(),
             context.CancellationToken);
     }
 
@@ -148,11 +141,7 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
     /// This manager is not the leader, the node is not registered, or the session id is wrong.
     /// </exception>
     internal Task CheckSessionAsync(string nodeId, string sessionId) =>
-        _reactor.Mailbox.InvokeAsync(() => _reactor.Step(_ =>
-        {
-            _core.CheckSession(nodeId, sessionId);
-            return true;
-        }));
+        _reactor.Mailbox.InvokeAsync(() => _reactor.Step(_ => _core.CheckSession(nodeId, sessionId)));
 
     /// <inheritdoc/>
     public override Task<UpdateVolumeStatusResponse> UpdateVolumeStatus(UpdateVolumeStatusRequest request, ServerCallContext context)
@@ -182,33 +171,9 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     // Passes a call to the state machine, which responds after the requested data was written.
-    private Task<T> CallCoreAsync<T>(Action<long, DateTimeOffset> call, T response, CancellationToken cancellationToken) =>
-        _reactor.Mailbox.RunAsync(async () =>
-        {
-            long number = _streams.NextNumber();
-            var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _reports.Add(number, written);
-            try
-            {
-                _reactor.Step(now => Run(() => call(number, now)));
-                using (cancellationToken.Register(() => written.TrySetCanceled(cancellationToken)))
-                {
-                    await written.Task;
-                }
-            }
-            finally
-            {
-                _reports.Remove(number);
-            }
-
-            return response;
-        });
-
-    private static bool Run(Action action)
-    {
-        action();
-        return true;
-    }
+    private Task<T> CallCoreAsync<T>(Action<long, DateTimeOffset> call, CancellationToken cancellationToken)
+        where T : class, new() =>
+        _reactor.Mailbox.RunAsync(() => _reactor.WaitForResponseAsync<T>(_reactor.NextNumber(), call, cancellationToken));
 
     // The agent of a manager connects to the manager on its own machine, often with a loopback address. Others cannot reach the node there.
     private string GetAddress(ICallerIdentity caller)
@@ -240,16 +205,8 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
         return (hasPort ? address[..colon] : address).Trim('[', ']');
     }
 
-    private void Execute()
+    private void UpdateStatistics()
     {
-        for (IReadOnlyList<DispatcherOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
-        {
-            foreach (DispatcherOutput output in outputs)
-            {
-                Execute(output);
-            }
-        }
-
         Volatile.Write(ref _connectedNodes, _core.ConnectedNodes);
         Volatile.Write(ref _lostNodes, _core.LostNodes);
     }
@@ -280,35 +237,15 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
         _reactor.Step(now => _core.OnSecret(request.Request, data, error, now));
     }
 
-    private void Execute(DispatcherOutput output)
+    private void Execute(ReactorOutput output)
     {
         switch (output)
         {
-            case DispatcherOutput.SendSession send:
-                _streams.Send(send.Stream, send.Message);
-                break;
-            case DispatcherOutput.SendAssignments send:
-                _streams.Send(send.Stream, send.Message);
-                break;
-            case DispatcherOutput.CloseStream close:
-                _streams.Close(close.Stream, new SwarmException(close.Code, close.Reason));
-                break;
             case DispatcherOutput.Post post:
                 _reactor.Post(post.Command.Name, post.Command.Apply, (error, now) => _core.OnPosted(post.Id, error, now));
                 break;
             case DispatcherOutput.RequestSecret request:
                 RequestSecret(request);
-                break;
-            case DispatcherOutput.Respond answer when _reports.TryGetValue(answer.Request, out TaskCompletionSource? report):
-                if (answer.Error is null)
-                {
-                    report.TrySetResult();
-                }
-                else
-                {
-                    report.TrySetException(answer.Error);
-                }
-
                 break;
         }
     }

@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 /// <param name="ClusterId">The id of the cluster.</param>
 /// <param name="Clock">The Lamport clock of the keys at the time of the decision.</param>
 /// <param name="ReplacesOldest">True to replace the oldest keys. False to add only missing keys.</param>
-internal sealed record NetworkKeyChange(string ClusterId, ulong Clock, bool ReplacesOldest)
+internal sealed record NetworkKeyChange(string ClusterId, ulong Clock, bool ReplacesOldest) : ReactorOutput
 {
     /// <summary>Writes the keys.</summary>
     /// <param name="tx">The transaction.</param>

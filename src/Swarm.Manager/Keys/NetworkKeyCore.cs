@@ -14,7 +14,6 @@ namespace Swarm.Manager;
 internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : IReactorCore
 {
     private Cluster? _cluster;
-    private NetworkKeyChange? _output;
     private DateTimeOffset? _due;
     private bool _isLeader;
     private bool _isWriting;
@@ -25,14 +24,8 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
     /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _isWriting ? null : _due;
 
-    /// <summary>Returns the next write, and forgets it.</summary>
-    /// <returns>The write. Null if there is none.</returns>
-    public NetworkKeyChange? TakeOutput()
-    {
-        NetworkKeyChange? taken = _output;
-        _output = null;
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -43,7 +36,11 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
     }
 
     /// <inheritdoc/>
-    public void StopLeading() => (_isLeader, _isWriting, _due, _output) = (false, false, null, null);
+    public void StopLeading()
+    {
+        (_isLeader, _isWriting, _due) = (false, false, null);
+        Outputs.Clear();
+    }
 
     /// <inheritdoc/>
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now) => SetCluster(view, now);
@@ -89,6 +86,6 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
     private void Write(Cluster cluster)
     {
         _isWriting = true;
-        _output = new NetworkKeyChange(cluster.Id, cluster.EncryptionKeyLamportClock, NetworkKeyRing.IsComplete(cluster));
+        Outputs.Add(new NetworkKeyChange(cluster.Id, cluster.EncryptionKeyLamportClock, NetworkKeyRing.IsComplete(cluster)));
     }
 }

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// Creates the network keys of the cluster and replaces the oldest every 12 hours, while this manager is the leader. The dispatcher sends
 /// the keys to all nodes. Thread-safe.
 /// </summary>
-internal sealed class NetworkKeyManager : IAsyncDisposable
+internal sealed class NetworkKeyManager : IStartable
 {
     /// <summary>The time between two changes of the keys, as in SwarmKit.</summary>
     public static readonly TimeSpan RotationInterval = TimeSpan.FromHours(12);
@@ -30,7 +30,7 @@ internal sealed class NetworkKeyManager : IAsyncDisposable
     public NetworkKeyManager(StoreWriter writer, ICertificateIssuer issuer, Mailbox mailbox, ILogger logger)
     {
         _issuer = issuer;
-        _reactor = new Reactor(writer, mailbox, _core, Execute, logger);
+        _reactor = new Reactor(writer, mailbox, _core, logger, change => Write((NetworkKeyChange)change));
     }
 
     /// <summary>Starts to process changes of the store.</summary>
@@ -39,12 +39,9 @@ internal sealed class NetworkKeyManager : IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
-    private void Execute()
+    private void Write(NetworkKeyChange change)
     {
-        if (_core.TakeOutput() is { } change)
-        {
-            IReadOnlyList<ByteString> secrets = NetworkKeyRing.CreateSecrets(_issuer.CreateTokenSecret);
-            _reactor.Post("network.keys", tx => change.Apply(tx, secrets), (error, now) => _core.OnWritten(error is null, now));
-        }
+        IReadOnlyList<ByteString> secrets = NetworkKeyRing.CreateSecrets(_issuer.CreateTokenSecret);
+        _reactor.Post("network.keys", tx => change.Apply(tx, secrets), (error, now) => _core.OnWritten(error is null, now));
     }
 }

@@ -28,7 +28,7 @@ internal sealed partial class LogBrokerCore
         }
         catch (SwarmException e)
         {
-            _outputs.Add(new LogBrokerOutput.CloseStream(stream, e));
+            Outputs.Close(stream, e);
             return;
         }
 
@@ -51,15 +51,15 @@ internal sealed partial class LogBrokerCore
     {
         if (_view is null)
         {
-            _outputs.Add(new LogBrokerOutput.CloseStream(stream, NotLeading));
+            Outputs.Close(stream, NotLeading);
             return;
         }
 
         if (_listeners.Remove(nodeId, out LogListener? before))
         {
             _listenerStreams.Remove(before.Stream);
-            _outputs.Add(new LogBrokerOutput.CloseStream(
-                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for subscriptions")));
+            Outputs.Close(
+                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for subscriptions"));
         }
 
         var listener = new LogListener(stream, nodeId);
@@ -82,7 +82,7 @@ internal sealed partial class LogBrokerCore
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="message">The log lines.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>False if the buffer is full. Then call again after <see cref="LogBrokerOutput.ResumePublisher"/>.</returns>
+    /// <returns>False if the buffer is full. Then call again after a response with the number of the publisher.</returns>
     /// <exception cref="SwarmException">The node must not send these lines, or the subscription does not exist.</exception>
     public bool Publish(long publisher, string nodeId, PublishLogsMessage message, DateTimeOffset now)
     {
@@ -361,7 +361,7 @@ internal sealed partial class LogBrokerCore
             if (message is not null)
             {
                 listener.Busy = true;
-                _outputs.Add(new LogBrokerOutput.SendSubscription(listener.Stream, message));
+                Outputs.Send(listener.Stream, message);
             }
 
             return true;

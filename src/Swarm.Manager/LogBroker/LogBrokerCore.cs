@@ -20,7 +20,6 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
     private readonly SortedDictionary<string, LogListener> _listeners = new(StringComparer.Ordinal);
     private readonly Dictionary<long, LogListener> _listenerStreams = [];
     private readonly Dictionary<long, SortedSet<string>> _publishers = [];
-    private List<LogBrokerOutput> _outputs = [];
     private IStoreReader? _view;
 
     /// <inheritdoc/>
@@ -32,16 +31,10 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
     /// <summary>The number of open subscriptions.</summary>
     public int SubscriptionCount => _subscriptions.Count;
 
-    private static SwarmException NotLeading =>
-        new(SwarmErrorCode.NotLeader, "This manager is not the leader. Try another manager, or try again in a moment.");
+    private static SwarmException NotLeading => ReactorErrors.NotLeader();
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<LogBrokerOutput> TakeOutputs()
-    {
-        List<LogBrokerOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <summary>This manager became the leader.</summary>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -55,13 +48,13 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
     {
         foreach (LogSubscription subscription in _subscriptions.Values)
         {
-            _outputs.Add(new LogBrokerOutput.CloseStream(subscription.Stream, NotLeading));
+            Outputs.Close(subscription.Stream, NotLeading);
             ResumeAll(subscription);
         }
 
         foreach (LogListener listener in _listeners.Values)
         {
-            _outputs.Add(new LogBrokerOutput.CloseStream(listener.Stream, NotLeading));
+            Outputs.Close(listener.Stream, NotLeading);
         }
 
         _subscriptions.Clear();
@@ -176,7 +169,7 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
 
     private void ResumeAll(LogSubscription subscription) => subscription.Blocked.RemoveWhere(publisher =>
     {
-        _outputs.Add(new LogBrokerOutput.ResumePublisher(publisher));
+        Outputs.Respond(publisher, null);
         return true;
     });
 
@@ -199,7 +192,7 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
         {
             if (subscription.IsComplete)
             {
-                _outputs.Add(new LogBrokerOutput.CloseStream(subscription.Stream, null));
+                Outputs.Close(subscription.Stream, null);
                 End(subscription);
             }
 
@@ -208,7 +201,7 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
 
         subscription.Busy = true;
         SubscribeLogsMessage message = subscription.TakeMessage(options.MessageBytes, now);
-        _outputs.Add(new LogBrokerOutput.SendLines(subscription.Stream, message));
+        Outputs.Send(subscription.Stream, message);
         if (subscription.Blocked.Count > 0)
         {
             _timers.Cancel(BlockedTimer(subscription));

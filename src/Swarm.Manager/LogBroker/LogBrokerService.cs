@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -14,12 +13,10 @@ namespace Swarm.Manager;
 /// The gRPC service that tells nodes which logs to send, and receives these logs. <see cref="LogsService"/> is the service for readers. It
 /// runs a deterministic state machine in its mailbox. Thread-safe.
 /// </summary>
-public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable
+public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable, IStartable
 {
     private readonly LogBrokerCore _core;
     private readonly Reactor _reactor;
-    private readonly OutgoingStreams _streams;
-    private readonly Dictionary<long, TaskCompletionSource> _blocked = [];
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -33,8 +30,7 @@ public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _core = new LogBrokerCore(options, ids);
-        _reactor = new Reactor(writer, mailbox, _core, Execute, logger ?? NullLogger.Instance);
-        _streams = new OutgoingStreams(_reactor, _core.OnDrained, _core.OnStreamClosed);
+        _reactor = new Reactor(writer, mailbox, _core, logger);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
@@ -45,7 +41,7 @@ public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable
         ListenSubscriptionsRequest request, IServerStreamWriter<SubscriptionMessage> responseStream, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _streams.ServeAsync(responseStream, (stream, _) => _core.Listen(stream, nodeId), context.CancellationToken);
+        return _reactor.ServeAsync(responseStream, (stream, _) => _core.Listen(stream, nodeId), context.CancellationToken);
     }
 
     /// <inheritdoc/>
@@ -54,7 +50,7 @@ public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable
         string nodeId = context.GetCaller().NodeId;
         return _reactor.Mailbox.RunAsync(async () =>
         {
-            long number = _streams.NextNumber();
+            long number = _reactor.NextNumber();
             try
             {
                 while (await requestStream.MoveNext(context.CancellationToken))
@@ -76,56 +72,14 @@ public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable
 
     internal Task SubscribeAsync(
         SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> writer, CancellationToken cancellationToken) =>
-        _streams.ServeAsync(writer, (stream, now) => _core.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
+        _reactor.ServeAsync(writer, (stream, now) => _core.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
 
     private async Task PublishAsync(long number, string nodeId, PublishLogsMessage message, CancellationToken cancellationToken)
     {
         while (!_reactor.Step(now => _core.Publish(number, nodeId, message, now)))
         {
             // While this call waits, it reads no messages. The node's stream becomes full, so the node also waits.
-            var space = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _blocked[number] = space;
-            try
-            {
-                using (cancellationToken.Register(() => space.TrySetCanceled(cancellationToken)))
-                {
-                    await space.Task;
-                }
-            }
-            finally
-            {
-                _blocked.Remove(number);
-            }
-        }
-    }
-
-    private void Execute()
-    {
-        for (IReadOnlyList<LogBrokerOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
-        {
-            foreach (LogBrokerOutput output in outputs)
-            {
-                Execute(output);
-            }
-        }
-    }
-
-    private void Execute(LogBrokerOutput output)
-    {
-        switch (output)
-        {
-            case LogBrokerOutput.SendLines send:
-                _streams.Send(send.Stream, send.Message);
-                break;
-            case LogBrokerOutput.SendSubscription send:
-                _streams.Send(send.Stream, send.Message);
-                break;
-            case LogBrokerOutput.CloseStream close:
-                _streams.Close(close.Stream, close.Reason);
-                break;
-            case LogBrokerOutput.ResumePublisher resume when _blocked.TryGetValue(resume.Publisher, out TaskCompletionSource? room):
-                room.TrySetResult();
-                break;
+            await _reactor.WaitForResponseAsync<object>(number, input: null, cancellationToken);
         }
     }
 }

@@ -24,7 +24,6 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
     // The key of a timer is the node id: the next message of a connected node, or the end of the time to connect.
     private readonly TimerQueue _timers = new();
     private readonly MarkedSet<string> _markedNodes = new();
-    private List<NetworksOutput> _outputs = [];
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
@@ -35,13 +34,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
     /// <summary>The number of changes that were sent to nodes.</summary>
     public long ChangesSent { get; private set; }
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<NetworksOutput> TakeOutputs()
-    {
-        List<NetworksOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <summary>
     /// Waits for a node that may connect soon. Until then, it may still send new connections to a task that stops.
@@ -242,8 +235,8 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
         if (node.MarkedCount > options.MaxPendingItems && node.Number > 0)
         {
             // The node connects again. The first state needs no marks.
-            _outputs.Add(new NetworksOutput.CloseStream(node.Stream, new SwarmException(
-                SwarmErrorCode.ResourceExhausted, "the node applies changes of its networks too slowly. It must read them again.")));
+            Outputs.Close(node.Stream, new SwarmException(
+                SwarmErrorCode.ResourceExhausted, "the node applies changes of its networks too slowly. It must read them again."));
             OnStreamClosed(node.Stream, now);
             return;
         }
@@ -264,7 +257,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
         _timers.Cancel(node.Id);
         Api.Ext.EncodedNetworkChanges message = node.TakeMessage(content, view, _drains, options.MessageBytes, now);
         ChangesSent += message.Changes.Count;
-        _outputs.Add(new NetworksOutput.Send(node.Stream, message));
+        Outputs.Send(node.Stream, message);
     }
 
     private void CheckDrainsThatWaitFor(string nodeId)
@@ -294,7 +287,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
             Remove(node);
             if (_byStream.Remove(node.Stream))
             {
-                _outputs.Add(new NetworksOutput.CloseStream(node.Stream, error));
+                Outputs.Close(node.Stream, error);
             }
         }
     }

@@ -10,8 +10,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// The deterministic state machine that sends each node the content of its networks. It converts stored objects to items, and passes their
-/// changes to <see cref="NetworkStreams"/>. All state belongs to one leadership term of this manager. Call <see cref="TakeOutputs"/> after
-/// each input, and <see cref="OnTimer"/> at <see cref="NextTimer"/>. Not thread-safe.
+/// changes to <see cref="NetworkStreams"/>. All state belongs to one leadership term of this manager. Not thread-safe.
 /// </summary>
 internal sealed class NetworksCore : IReactorCore
 {
@@ -38,8 +37,8 @@ internal sealed class NetworksCore : IReactorCore
     /// <summary>The number of changes that were sent to nodes, in all leadership terms of this manager.</summary>
     public long ChangesSent => _streams.ChangesSent;
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<NetworksOutput> TakeOutputs() => _streams.TakeOutputs();
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs => _streams.Outputs;
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -66,7 +65,7 @@ internal sealed class NetworksCore : IReactorCore
     /// <inheritdoc/>
     public void StopLeading()
     {
-        _streams.CloseAll(DispatcherErrors.NotLeader());
+        _streams.CloseAll(ReactorErrors.NotLeader());
         _content.Clear();
         _stopping.Clear();
         _view = null;
@@ -120,11 +119,11 @@ internal sealed class NetworksCore : IReactorCore
     /// <exception cref="SwarmException">This manager is not the leader, or the node does not exist.</exception>
     public void Open(long stream, string nodeId, DateTimeOffset now)
     {
-        IStoreReader view = _view ?? throw DispatcherErrors.NotLeader();
+        IStoreReader view = _view ?? throw ReactorErrors.NotLeader();
         _streams.Open(stream, view.Get<Node>(nodeId) ?? throw DispatcherErrors.NotRegistered(), view, now);
     }
 
-    /// <summary>A node has applied a message.</summary>
+    /// <summary>A node has applied a message. The next message follows after this acknowledgement, not after the write.</summary>
     public void OnApplied(long stream, ulong message, DateTimeOffset now)
     {
         if (_view is { } view)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Rpc;
@@ -13,7 +12,7 @@ namespace Swarm.Manager;
 /// The gRPC service that sends each node the content of its networks: tasks, services and other nodes. Docker Engines do not call it. It
 /// runs a deterministic state machine in its mailbox. Thread-safe.
 /// </summary>
-public sealed class NetworksService : IAsyncDisposable
+public sealed class NetworksService : IAsyncDisposable, IStartable
 {
     /// <summary>The name of this feature in the list of a manager's features.</summary>
     public const string Feature = "networks";
@@ -21,7 +20,6 @@ public sealed class NetworksService : IAsyncDisposable
     private readonly DispatcherService _dispatcher;
     private readonly NetworksCore _core;
     private readonly Reactor _reactor;
-    private readonly OutgoingStreams _streams;
     private int _followingNodes;
     private long _changesSent;
 
@@ -39,10 +37,7 @@ public sealed class NetworksService : IAsyncDisposable
         options.Validate();
         _dispatcher = dispatcher;
         _core = new NetworksCore(options);
-        _reactor = new Reactor(writer, mailbox, _core, Execute, logger ?? NullLogger.Instance);
-
-        // The next message follows after the acknowledgement of the node, not after the write.
-        _streams = new OutgoingStreams(_reactor, static (_, _) => { }, _core.OnStreamClosed);
+        _reactor = new Reactor(writer, mailbox, _core, logger) { AfterStep = UpdateStatistics };
     }
 
     /// <summary>Gets the numbers of streams and changes.</summary>
@@ -70,7 +65,7 @@ public sealed class NetworksService : IAsyncDisposable
 
         FollowNetworksRequest first = requests.Current;
         await _dispatcher.CheckSessionAsync(nodeId, first.SessionId);
-        await _streams.ServeAsync(
+        await _reactor.ServeAsync(
             responses,
             (stream, now) =>
             {
@@ -107,27 +102,11 @@ public sealed class NetworksService : IAsyncDisposable
             // The call has ended, or this manager is stopping.
         }
 
-        _streams.Close(stream, null);
+        _reactor.Close(stream, null);
     }
 
-    private void Execute()
+    private void UpdateStatistics()
     {
-        for (IReadOnlyList<NetworksOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
-        {
-            foreach (NetworksOutput output in outputs)
-            {
-                switch (output)
-                {
-                    case NetworksOutput.Send send:
-                        _streams.Send(send.Stream, send.Message);
-                        break;
-                    case NetworksOutput.CloseStream close:
-                        _streams.Close(close.Stream, close.Reason);
-                        break;
-                }
-            }
-        }
-
         Volatile.Write(ref _followingNodes, _core.FollowingNodes);
         Volatile.Write(ref _changesSent, _core.ChangesSent);
     }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
 namespace Swarm.Manager;
 
 /// <summary>The states of a program that a client wants to run in a task.</summary>
@@ -29,3 +31,6 @@ internal sealed class ExecCall(string id, string nodeId)
     /// <summary>The state.</summary>
     public ExecState State { get; set; }
 }
+
+/// <summary>End the call of the client that wants to start a program, or has started it. Or end a request for images on one node.</summary>
+internal sealed record ExecFailure(string ExecId, SwarmException Reason) : ReactorOutput;

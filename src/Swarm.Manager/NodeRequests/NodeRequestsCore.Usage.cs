@@ -30,15 +30,15 @@ internal sealed partial class NodeRequestsCore
     {
         if (_view is null)
         {
-            _outputs.Add(new NodeRequestsOutput.CloseStream(stream, NotLeading));
+            Outputs.Close(stream, NotLeading);
             return;
         }
 
         if (_usageReaders.Count >= options.MaxUsageReaders)
         {
-            _outputs.Add(new NodeRequestsOutput.CloseStream(stream, new SwarmException(
+            Outputs.Close(stream, new SwarmException(
                 SwarmErrorCode.ResourceExhausted,
-                $"the maximum of {_usageReaders.Count} readers of measurements is reached. Close a reader, then try again")));
+                $"the maximum of {_usageReaders.Count} readers of measurements is reached. Close a reader, then try again"));
             return;
         }
 
@@ -145,7 +145,7 @@ internal sealed partial class NodeRequestsCore
     {
         reader.Busy = true;
         reader.HasReport = true;
-        _outputs.Add(new NodeRequestsOutput.SendUsage(stream, report));
+        Outputs.Send(stream, report);
     }
 
     private UsageReport CreateReport(UsageReader reader, DateTimeOffset now)

@@ -22,7 +22,6 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     private readonly SortedDictionary<string, RequestedNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<long, RequestedNode> _nodeStreams = [];
     private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
-    private List<NodeRequestsOutput> _outputs = [];
     private IStoreReader? _view;
 
     /// <inheritdoc/>
@@ -34,15 +33,10 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     /// <summary>The number of programs that clients run or want to run.</summary>
     public int ExecCount => _execs.Values.Count(static e => !e.IsForImages);
 
-    private static SwarmException NotLeading => DispatcherErrors.NotLeader();
+    private static SwarmException NotLeading => ReactorErrors.NotLeader();
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<NodeRequestsOutput> TakeOutputs()
-    {
-        List<NodeRequestsOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -57,7 +51,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         foreach (ExecCall exec in _execs.Values)
         {
             // The client can repeat the call on the next leader only if the program was certainly not started.
-            _outputs.Add(new NodeRequestsOutput.FailExec(
+            Outputs.Add(new ExecFailure(
                 exec.Id,
                 exec.IsForImages ? new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)
                     : exec.State == ExecState.Pending ? NotLeading : new SwarmException(SwarmErrorCode.Aborted, StoppedText)));
@@ -65,7 +59,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
 
         foreach (long stream in _nodeStreams.Keys.Concat(_usageReaders.Keys).Order())
         {
-            _outputs.Add(new NodeRequestsOutput.CloseStream(stream, NotLeading));
+            Outputs.Close(stream, NotLeading);
         }
 
         _execs.Clear();
@@ -85,15 +79,15 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     {
         if (_view is null)
         {
-            _outputs.Add(new NodeRequestsOutput.CloseStream(stream, NotLeading));
+            Outputs.Close(stream, NotLeading);
             return;
         }
 
         if (_nodes.Remove(nodeId, out RequestedNode? before))
         {
             _nodeStreams.Remove(before.Stream);
-            _outputs.Add(new NodeRequestsOutput.CloseStream(
-                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests")));
+            Outputs.Close(
+                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests"));
         }
 
         var node = new RequestedNode(stream, nodeId) { IsUsageChanged = _usageReaders.Count > 0 };
@@ -220,7 +214,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         string name = ExecRules.GetNodeName(_view!, exec.NodeId);
         _execs.Remove(exec.Id);
         bool isUnsupported = exec.State == ExecState.Pending && !_nodes.ContainsKey(exec.NodeId);
-        _outputs.Add(new NodeRequestsOutput.FailExec(exec.Id, exec.IsForImages ? CreateImagesError(isUnsupported) : isUnsupported
+        Outputs.Add(new ExecFailure(exec.Id, exec.IsForImages ? CreateImagesError(isUnsupported) : isUnsupported
             ? new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
@@ -257,6 +251,6 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     private void Send(RequestedNode node, NodeRequest request)
     {
         node.Busy = true;
-        _outputs.Add(new NodeRequestsOutput.SendRequest(node.Stream, request));
+        Outputs.Send(node.Stream, request);
     }
 }

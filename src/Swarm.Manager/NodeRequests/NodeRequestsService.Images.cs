@@ -31,11 +31,7 @@ public sealed partial class NodeRequestsService
                 throw new SwarmException(SwarmErrorCode.NotFound, "the client has ended its request in the meantime");
             }
 
-            _reactor.Step(_ =>
-            {
-                _core.ConnectExec(call.Id!, nodeId);
-                return true;
-            });
+            _reactor.StepOrThrow(_ => _core.ConnectExec(call.Id!, nodeId));
             await call.ServeNodeAsync(requestStream, responseStream, context.CancellationToken);
         });
     }

@@ -14,11 +14,10 @@ namespace Swarm.Manager;
 /// <see cref="ExecService"/>, <see cref="UsageService"/> and <see cref="ImagesService"/> are the services for clients. It runs a deterministic
 /// state machine in its mailbox. Thread-safe.
 /// </summary>
-public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable
+public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable, IStartable
 {
     private readonly NodeRequestsCore _core;
     private readonly Reactor _reactor;
-    private readonly OutgoingStreams _streams;
     private readonly Dictionary<string, ExecRelay> _execs = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
 
@@ -37,8 +36,7 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
         _logger = logger ?? NullLogger.Instance;
         _options = options;
         _core = new NodeRequestsCore(options, ids);
-        _reactor = new Reactor(writer, mailbox, _core, Execute, _logger);
-        _streams = new OutgoingStreams(_reactor, _core.OnDrained, _core.OnStreamClosed);
+        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
     }
 
     /// <summary>Starts to process changes of the store.</summary>
@@ -49,7 +47,7 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
         FollowNodeRequestsRequest request, IServerStreamWriter<NodeRequest> responseStream, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _streams.ServeAsync(responseStream, (stream, now) => _core.Follow(stream, nodeId, now), context.CancellationToken);
+        return _reactor.ServeAsync(responseStream, (stream, now) => _core.Follow(stream, nodeId, now), context.CancellationToken);
     }
 
     /// <inheritdoc/>
@@ -65,11 +63,7 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
             }
 
             string execId = requestStream.Current.ExecId;
-            _reactor.Step(_ =>
-            {
-                _core.ConnectExec(execId, nodeId);
-                return true;
-            });
+            _reactor.StepOrThrow(_ => _core.ConnectExec(execId, nodeId));
             await _execs[execId].ServeNodeAsync(new ExecRelay.NodeSide(requestStream, responseStream), context.CancellationToken);
         });
     }
@@ -103,7 +97,7 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
             string execId = _reactor.Step(now => _core.StartExec(start, now));
             var relay = new ExecRelay(start, requests, responses);
             _execs.Add(execId, relay);
-            LogExec(_logger, caller.IsLocal ? "a user of this machine" : $"{caller.Role} {caller.NodeId}", start.Command[0], start.TaskId);
+            LogExec(_logger, Describe(caller), start.Command[0], start.TaskId);
             try
             {
                 await relay.RunAsync(context.CancellationToken);
@@ -117,39 +111,13 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
     }
 
     internal Task ReadUsageAsync(ReadUsageRequest request, IServerStreamWriter<UsageReport> writer, CancellationToken cancellationToken) =>
-        _streams.ServeAsync(writer, (stream, now) => _core.ReadUsage(stream, request, now), cancellationToken);
+        _reactor.ServeAsync(writer, (stream, now) => _core.ReadUsage(stream, request, now), cancellationToken);
 
-    private void Execute()
+    private void Execute(ReactorOutput output)
     {
-        for (IReadOnlyList<NodeRequestsOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
-        {
-            foreach (NodeRequestsOutput output in outputs)
-            {
-                Execute(output);
-            }
-        }
-    }
-
-    private void Execute(NodeRequestsOutput output)
-    {
-        switch (output)
-        {
-            case NodeRequestsOutput.SendRequest send:
-                _streams.Send(send.Stream, send.Request);
-                break;
-            case NodeRequestsOutput.SendUsage send:
-                _streams.Send(send.Stream, send.Report);
-                break;
-            case NodeRequestsOutput.CloseStream close:
-                _streams.Close(close.Stream, close.Reason);
-                break;
-            case NodeRequestsOutput.FailExec fail when _execs.TryGetValue(fail.ExecId, out ExecRelay? relay):
-                relay.Fail(fail.Reason);
-                break;
-            case NodeRequestsOutput.FailExec fail when _images.TryGetValue(fail.ExecId, out NodeImagesCall? call):
-                call.Fail(fail.Reason);
-                break;
-        }
+        (string id, SwarmException reason) = (ExecFailure)output;
+        _execs.GetValueOrDefault(id)?.Fail(reason);
+        _images.GetValueOrDefault(id)?.Fail(reason);
     }
 
     // The arguments can contain passwords, so only the program is logged.

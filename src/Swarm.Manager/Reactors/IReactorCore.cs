@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Core;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -15,6 +16,9 @@ internal interface IReactorCore
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     DateTimeOffset? NextTimer { get; }
+
+    /// <summary>The outputs. The reactor executes them after each input.</summary>
+    ReactorOutputs Outputs { get; }
 
     /// <summary>This manager became the leader.</summary>
     void StartLeading(IStoreReader view, DateTimeOffset now);
@@ -41,4 +45,22 @@ internal interface IReactorCore
 
     /// <summary>Processes all timers that are due.</summary>
     void OnTimer(DateTimeOffset now);
+
+    /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
+    void OnDrained(long stream, DateTimeOffset now)
+    {
+    }
+
+    /// <summary>A stream ended.</summary>
+    void OnStreamClosed(long stream, DateTimeOffset now)
+    {
+    }
+}
+
+/// <summary>Errors that all state machines of the leader return.</summary>
+internal static class ReactorErrors
+{
+    /// <summary>This manager cannot serve the call. Agents compare the text, so do not change it.</summary>
+    public static SwarmException NotLeader() =>
+        new(SwarmErrorCode.NotLeader, "This manager is not the leader. Try another manager, or try again in a moment.");
 }

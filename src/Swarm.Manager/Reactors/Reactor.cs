@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Threading.Channels;
+using Grpc.Core;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Store;
 
@@ -11,22 +14,29 @@ namespace Swarm.Manager;
 /// write here. If the reactor was so slow that changes were lost, it delivers the differences between the last known state and the current
 /// state instead.
 /// </summary>
+/// <remarks>
+/// Each service that works on the leader has this form: a state machine decides, and a reactor runs it. The reactor also owns the streams
+/// and the waiting calls of the service. The service converts calls to inputs, and executes the outputs that only it knows.
+/// </remarks>
 internal sealed class Reactor : IAsyncDisposable
 {
     private readonly StoreWriter _writer;
     private readonly IReactorCore _core;
-    private readonly Action _execute;
+    private readonly Action<ReactorOutput>? _execute;
     private readonly ILogger _logger;
     private readonly DateTimeOffset _start;
     private readonly long _startStamp;
     private readonly ITimer _timer;
     private readonly CancellationTokenSource _stopping = new();
+    private readonly Dictionary<long, ChannelWriter<object>> _streams = [];
+    private readonly Dictionary<long, TaskCompletionSource<object?>> _calls = [];
     private CancellationTokenSource _leading = new();
     private FeedReader? _feed;
     private StoreView? _known;
     private Task? _loop;
     private DateTimeOffset? _timerDue;
     private ulong _term;
+    private long _lastNumber;
     private bool _stepping;
     private bool _stopped;
 
@@ -34,15 +44,15 @@ internal sealed class Reactor : IAsyncDisposable
     /// <param name="writer">The writer of the store.</param>
     /// <param name="mailbox">Runs all steps.</param>
     /// <param name="core">The state machine.</param>
-    /// <param name="execute">Executes outputs of the state machine until no outputs are left.</param>
-    /// <param name="logger">Receives errors.</param>
-    public Reactor(StoreWriter writer, Mailbox mailbox, IReactorCore core, Action execute, ILogger logger)
+    /// <param name="logger">Receives errors. Null means no logs.</param>
+    /// <param name="execute">Executes an output that is not about a stream or a call.</param>
+    public Reactor(StoreWriter writer, Mailbox mailbox, IReactorCore core, ILogger? logger, Action<ReactorOutput>? execute = null)
     {
         _writer = writer;
         Mailbox = mailbox;
         _core = core;
         _execute = execute;
-        _logger = logger;
+        _logger = logger ?? NullLogger.Instance;
         _start = mailbox.Time.GetUtcNow();
         _startStamp = mailbox.Time.GetTimestamp();
         _timer = mailbox.Time.CreateTimer(
@@ -51,6 +61,9 @@ internal sealed class Reactor : IAsyncDisposable
 
     /// <summary>The mailbox that runs all steps.</summary>
     public Mailbox Mailbox { get; }
+
+    /// <summary>Called after the outputs of each step were executed.</summary>
+    public Action? AfterStep { get; init; }
 
     /// <summary>Cancelled when the reactor stops.</summary>
     public CancellationToken Stopping => _stopping.Token;
@@ -93,7 +106,8 @@ internal sealed class Reactor : IAsyncDisposable
         }
         finally
         {
-            _execute();
+            ExecuteOutputs();
+            AfterStep?.Invoke();
             _stepping = false;
             SetTimer();
         }
@@ -111,13 +125,88 @@ internal sealed class Reactor : IAsyncDisposable
         }
         else if (IsRunning)
         {
-            Step(now =>
-            {
-                input(now);
-                return true;
-            });
+            StepOrThrow(input);
         }
     }
+
+    /// <summary>Runs one step for a caller who must know whether it ran. Call this method only in the mailbox.</summary>
+    /// <exception cref="SwarmException">The reactor is not running.</exception>
+    public void StepOrThrow(Action<DateTimeOffset> input) => Step(now =>
+    {
+        input(now);
+        return true;
+    });
+
+    /// <summary>Returns a new number for a stream or a call. Call this method only in the mailbox.</summary>
+    public long NextNumber() => ++_lastNumber;
+
+    /// <summary>Serves a stream until the state machine closes it or the call is cancelled. Can be called from any thread.</summary>
+    public Task ServeAsync<T>(IServerStreamWriter<T> writer, Action<long, DateTimeOffset> open, CancellationToken cancellationToken) =>
+        Mailbox.RunAsync(async () =>
+        {
+            long number = NextNumber();
+            var messages = Channel.CreateUnbounded<object>(new UnboundedChannelOptions { SingleReader = true });
+            _streams.Add(number, messages.Writer);
+            try
+            {
+                StepOrThrow(now => open(number, now));
+                while (await messages.Reader.WaitToReadAsync(cancellationToken))
+                {
+                    while (messages.Reader.TryRead(out object? message))
+                    {
+                        // Some transports do not accept a token here. All transports fail the write when the call ends.
+                        await writer.WriteAsync((T)message, CancellationToken.None);
+                        Step(now => _core.OnDrained(number, now));
+                    }
+                }
+            }
+            finally
+            {
+                _streams.Remove(number);
+                Step(now => _core.OnStreamClosed(number, now));
+            }
+        });
+
+    /// <summary>Closes a stream if it is still open. Call this method only in the mailbox.</summary>
+    public void Close(long stream, SwarmException? reason) => _streams.GetValueOrDefault(stream)?.TryComplete(reason);
+
+    /// <summary>Waits until the state machine responds to a call. Call this method only in the mailbox.</summary>
+    /// <param name="number">The number of the call.</param>
+    /// <param name="input">Passes the call to the state machine. Null if the state machine already knows the call.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    public async Task<T> WaitForResponseAsync<T>(long number, Action<long, DateTimeOffset>? input, CancellationToken cancellationToken)
+        where T : class, new()
+    {
+        var response = new TaskCompletionSource<object?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _calls.Add(number, response);
+        try
+        {
+            if (input is not null)
+            {
+                StepOrThrow(now => input(number, now));
+            }
+
+            using (cancellationToken.Register(() => response.TrySetCanceled(cancellationToken)))
+            {
+                return (T?)await response.Task ?? new T();
+            }
+        }
+        finally
+        {
+            _calls.Remove(number);
+        }
+    }
+
+    /// <summary>Ends all calls that wait for a response. Can be called from any thread.</summary>
+    public Task FailCallsAsync(SwarmErrorCode code, string message) => Mailbox.InvokeAsync(() =>
+    {
+        foreach (TaskCompletionSource<object?> call in _calls.Values)
+        {
+            call.TrySetException(new SwarmException(code, message));
+        }
+
+        return true;
+    });
 
     /// <summary>Submits a write, then reports the result in the mailbox.</summary>
     public async void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended)
@@ -171,6 +260,35 @@ internal sealed class Reactor : IAsyncDisposable
         await _timer.DisposeAsync();
         _leading.Dispose();
         _stopping.Dispose();
+    }
+
+    // An output can cause an input immediately, and so more outputs.
+    private void ExecuteOutputs()
+    {
+        for (IReadOnlyList<ReactorOutput> outputs = _core.Outputs.Take(); outputs.Count > 0; outputs = _core.Outputs.Take())
+        {
+            foreach (ReactorOutput output in outputs)
+            {
+                switch (output)
+                {
+                    case ReactorOutput.Send send:
+                        _streams.GetValueOrDefault(send.Stream)?.TryWrite(send.Content);
+                        break;
+                    case ReactorOutput.CloseStream close:
+                        Close(close.Stream, close.Reason);
+                        break;
+                    case ReactorOutput.Respond { Error: { } error } failure:
+                        _calls.GetValueOrDefault(failure.Request)?.TrySetException(error);
+                        break;
+                    case ReactorOutput.Respond success:
+                        _calls.GetValueOrDefault(success.Request)?.TrySetResult(success.Response);
+                        break;
+                    default:
+                        _execute!(output);
+                        break;
+                }
+            }
+        }
     }
 
     private async Task FollowAsync()

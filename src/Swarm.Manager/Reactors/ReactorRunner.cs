@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// <param name="writer">The writer of the store.</param>
 /// <param name="mailbox">Runs the reactor.</param>
 /// <param name="logger">Receives errors.</param>
-internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, Mailbox mailbox, ILogger logger) : IAsyncDisposable
+internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, Mailbox mailbox, ILogger logger) : IStartable
 {
     /// <summary>The delay before a reactor is created again after an error.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);

@@ -26,7 +26,6 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
 
     // Learner → the number of checks without success since the last change of the members.
     private readonly Dictionary<string, int> _learnerChecks = new(StringComparer.Ordinal);
-    private List<RoleOutput> _outputs = [];
     private IStoreReader? _view;
     private bool _isLeader;
 
@@ -35,12 +34,8 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
 
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    public IReadOnlyList<RoleOutput> TakeOutputs()
-    {
-        List<RoleOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
@@ -53,10 +48,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
     {
         _isLeader = false;
         _inProgress.Clear();
-        while (_timers.TryTakeDue(DateTimeOffset.MaxValue, out _))
-        {
-            // The next leader retries these changes.
-        }
+        _timers.Clear(); // The next leader retries these changes.
     }
 
     public void OnReset(IStoreReader view, DateTimeOffset now)
@@ -149,7 +141,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
         if (error is null)
         {
             _members.Remove(nodeId);
-            _outputs.Add(new RoleOutput.Write(nodeId, NodeRole.Worker));
+            Outputs.Add(new RoleOutput.Write(nodeId, NodeRole.Worker));
         }
         else
         {
@@ -210,7 +202,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
         if (isLost)
         {
             _inProgress.Add(nodeId);
-            _outputs.Add(new RoleOutput.Demote(nodeId));
+            Outputs.Add(new RoleOutput.Demote(nodeId));
             return;
         }
 
@@ -221,14 +213,14 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
             if (node.Certificate.Status?.State == IssuanceStatus.Types.State.Issued)
             {
                 _inProgress.Add(nodeId);
-                _outputs.Add(new RoleOutput.RenewCertificate(nodeId));
+                Outputs.Add(new RoleOutput.RenewCertificate(nodeId));
             }
 
             return;
         }
 
         _inProgress.Add(nodeId);
-        _outputs.Add(desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
+        Outputs.Add(desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
             : isDone ? new RoleOutput.AddVote(nodeId) : new RoleOutput.Write(nodeId, desired));
     }
 }

@@ -29,7 +29,7 @@ public sealed class RoleManager : IAsyncDisposable
         _membership = membership;
         _members = members;
         _logger = logger ?? NullLogger.Instance;
-        _reactor = new Reactor(writer, mailbox, _core, Execute, _logger);
+        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
     }
 
     /// <summary>The nodes that were managers until a new cluster was forced. They become workers.</summary>
@@ -65,36 +65,30 @@ public sealed class RoleManager : IAsyncDisposable
     private void OnMembersChanged(object? sender, EventArgs e) =>
         _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.OnMembers([.. _members.All.Select(static m => m.NodeId)], _membership.Learners)));
 
-    private void Execute()
+    private void Execute(ReactorOutput output)
     {
-        for (IReadOnlyList<RoleOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
+        switch (output)
         {
-            foreach (RoleOutput output in outputs)
-            {
-                switch (output)
-                {
-                    case RoleOutput.Write write:
-                        _reactor.Post("node.role", tx => Write(tx, write), (error, now) => _core.OnWritten(write.NodeId, error, now));
-                        break;
-                    case RoleOutput.Demote demote:
-                        _reactor.Post("node.lost", tx => Demote(tx, demote.NodeId), (error, now) => _core.OnWritten(demote.NodeId, error, now));
-                        break;
-                    case RoleOutput.RenewCertificate renew:
-                        _reactor.Post(
-                            "node.certificate",
-                            tx => RenewCertificate(tx, renew.NodeId),
-                            (error, now) => _core.OnWritten(renew.NodeId, error, now));
-                        break;
-                    case RoleOutput.AddVote add:
-                        AddVote(add.NodeId);
-                        break;
-                    case RoleOutput.Remove remove:
-                        Remove(remove.NodeId);
-                        break;
-                }
-            }
+            case RoleOutput.Write write:
+                Post("node.role", write.NodeId, tx => Write(tx, write));
+                break;
+            case RoleOutput.Demote demote:
+                Post("node.lost", demote.NodeId, tx => Demote(tx, demote.NodeId));
+                break;
+            case RoleOutput.RenewCertificate renew:
+                Post("node.certificate", renew.NodeId, tx => RenewCertificate(tx, renew.NodeId));
+                break;
+            case RoleOutput.AddVote add:
+                AddVote(add.NodeId);
+                break;
+            case RoleOutput.Remove remove:
+                Remove(remove.NodeId);
+                break;
         }
     }
+
+    private void Post(string name, string nodeId, Action<IStoreTransaction> write) =>
+        _reactor.Post(name, write, (error, now) => _core.OnWritten(nodeId, error, now));
 
     private static void Write(IStoreTransaction tx, RoleOutput.Write write)
     {

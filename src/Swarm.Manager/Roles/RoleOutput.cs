@@ -4,7 +4,7 @@ using Swarm.Api;
 namespace Swarm.Manager;
 
 /// <summary>An output of <see cref="RoleCore"/>. <see cref="RoleManager"/> executes it.</summary>
-internal abstract record RoleOutput
+internal abstract record RoleOutput : ReactorOutput
 {
     /// <summary>Write the role of a node, if it is still the desired role.</summary>
     public sealed record Write(string NodeId, NodeRole Role) : RoleOutput;

@@ -9,4 +9,4 @@ namespace Swarm.Manager;
 /// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
 /// <param name="Secrets">The secrets that the plugin needs.</param>
 internal sealed record VolumeCall(
-    VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets);
+    VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets) : ReactorOutput;

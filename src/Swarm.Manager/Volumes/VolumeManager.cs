@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// Creates, attaches, detaches and deletes cluster volumes while this manager is the leader. The I/O adapter of <see cref="VolumesCore"/>.
 /// </summary>
-internal sealed partial class VolumeManager : IAsyncDisposable
+internal sealed partial class VolumeManager : IStartable
 {
     private readonly VolumesCore _core = new();
     private readonly Reactor _reactor;
@@ -30,7 +30,7 @@ internal sealed partial class VolumeManager : IAsyncDisposable
         _plugins = plugins;
         _timeout = timeout;
         _logger = logger;
-        _reactor = new Reactor(writer, mailbox, _core, Execute, logger);
+        _reactor = new Reactor(writer, mailbox, _core, logger, call => Run((VolumeCall)call));
     }
 
     /// <summary>Starts to process changes of the store.</summary>
@@ -38,17 +38,6 @@ internal sealed partial class VolumeManager : IAsyncDisposable
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
-
-    private void Execute()
-    {
-        for (IReadOnlyList<VolumeCall> calls = _core.TakeOutputs(); calls.Count > 0; calls = _core.TakeOutputs())
-        {
-            foreach (VolumeCall call in calls)
-            {
-                Run(call);
-            }
-        }
-    }
 
     // The method returns void, because no caller waits for it. It reports every result to the state machine.
     private async void Run(VolumeCall call)

@@ -23,7 +23,6 @@ internal sealed class VolumesCore : IReactorCore
 
     // The ids that plugins use for nodes, also for nodes that were removed in this leadership term.
     private readonly Dictionary<(string NodeId, string Plugin), string> _nodeIds = [];
-    private List<VolumeCall> _outputs = [];
     private IStoreReader? _view;
 
     /// <inheritdoc/>
@@ -32,13 +31,8 @@ internal sealed class VolumesCore : IReactorCore
     /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    /// <summary>Returns the calls to make, and clears the list.</summary>
-    public IReadOnlyList<VolumeCall> TakeOutputs()
-    {
-        List<VolumeCall> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -64,7 +58,7 @@ internal sealed class VolumesCore : IReactorCore
         _failed.Clear();
         _nodeIds.Clear();
         _timers.Clear();
-        _outputs = [];
+        Outputs.Clear();
     }
 
     /// <inheritdoc/>
@@ -156,7 +150,7 @@ internal sealed class VolumesCore : IReactorCore
             _timers.Cancel(volumeId);
             var call = new VolumeCall(action, volume, IdOf(action.NodeId, volume), ReadSecrets(volume));
             _inFlight.Add(volumeId, call);
-            _outputs.Add(call);
+            Outputs.Add(call);
             return;
         }
     }

@@ -13,7 +13,7 @@ public sealed class CaCoreTests
     private readonly CaCore _core = new(new CaOptions { MaxSignaturesInFlight = 2, MaxWaiters = 3 });
     private readonly List<CaOutput.Sign> _signs = [];
     private readonly List<CaOutput.Post> _posts = [];
-    private readonly Dictionary<long, CaOutput.Respond> _answers = [];
+    private readonly Dictionary<long, ReactorOutput.Respond> _answers = [];
 
     public CaCoreTests() => _state.Put(TestObjects.Cluster());
 
@@ -123,7 +123,7 @@ public sealed class CaCoreTests
         Signed(_signs[0], "certificate");
         Stored();
 
-        NodeCertificateStatusResponse response = _answers[1].Response!;
+        NodeCertificateStatusResponse response = (NodeCertificateStatusResponse)_answers[1].Response!;
         Assert.Equal(Issuance.Issued, response.Status.State);
         Assert.Equal(("csr", "certificate"), (response.Certificate.Csr.ToStringUtf8(), response.Certificate.Certificate_.ToStringUtf8()));
         Assert.Null(_core.NextTimer);
@@ -183,7 +183,7 @@ public sealed class CaCoreTests
         _core.OnTimer(_core.NextTimer!.Value);
         Take();
 
-        Assert.Equal(Issuance.Pending, _answers[1].Response!.Status.State);
+        Assert.Equal(Issuance.Pending, ((NodeCertificateStatusResponse)_answers[1].Response!).Status.State);
     }
 
     [Fact]
@@ -247,13 +247,13 @@ public sealed class CaCoreTests
 
     private void Take()
     {
-        foreach (CaOutput output in _core.TakeOutputs())
+        foreach (ReactorOutput output in _core.Outputs.Take())
         {
             switch (output)
             {
                 case CaOutput.Sign sign: _signs.Add(sign); break;
                 case CaOutput.Post post: _posts.Add(post); break;
-                case CaOutput.Respond answer: _answers.Add(answer.Request, answer); break;
+                case ReactorOutput.Respond answer: _answers.Add(answer.Request, answer); break;
             }
         }
     }

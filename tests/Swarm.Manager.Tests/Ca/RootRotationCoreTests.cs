@@ -313,7 +313,7 @@ public sealed class RootRotationCoreTests
     private void Run(Func<RootRotationOutput, bool> execute)
     {
         _core.OnChanges(_state.View, _state.TakeChanges(), _state.Now);
-        while (_core.TakeOutput() is { } output && execute(output))
+        while (TakeOutput() is { } output && execute(output))
         {
             _core.OnChanges(_state.View, _state.TakeChanges(), _state.Now);
         }
@@ -342,4 +342,6 @@ public sealed class RootRotationCoreTests
                 break;
         }
     });
+
+    private RootRotationOutput? TakeOutput() => (RootRotationOutput?)_core.Outputs.Take().SingleOrDefault();
 }

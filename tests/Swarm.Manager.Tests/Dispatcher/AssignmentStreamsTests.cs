@@ -19,8 +19,8 @@ public sealed class AssignmentStreamsTests
         _outputs.Take();
         _streams.Open(2, "n1", _state.View, _state.Now);
 
-        IReadOnlyList<DispatcherOutput> outputs = _outputs.Take();
-        Assert.Equal(1, Assert.IsType<DispatcherOutput.CloseStream>(outputs[0]).Stream);
+        IReadOnlyList<ReactorOutput> outputs = _outputs.Take();
+        Assert.Equal(1, Assert.IsType<ReactorOutput.CloseStream>(outputs[0]).Stream);
         Assert.Equal((2L, MessageType.Complete), Sent(outputs[1]));
     }
 
@@ -65,9 +65,9 @@ public sealed class AssignmentStreamsTests
         Assert.Empty(_outputs.Take());
     }
 
-    private static (long Stream, MessageType Type) Sent(DispatcherOutput output)
+    private static (long Stream, MessageType Type) Sent(ReactorOutput output)
     {
-        DispatcherOutput.SendAssignments sent = Assert.IsType<DispatcherOutput.SendAssignments>(output);
+        ReactorOutput.Send<AssignmentsMessage> sent = Assert.IsType<ReactorOutput.Send<AssignmentsMessage>>(output);
         return (sent.Stream, sent.Message.Type);
     }
 

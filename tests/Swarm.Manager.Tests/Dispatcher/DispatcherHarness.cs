@@ -160,9 +160,9 @@ internal sealed class DispatcherHarness
 
     public void ExecuteOutputs()
     {
-        for (IReadOnlyList<DispatcherOutput> outputs = Core.TakeOutputs(); outputs.Count > 0; outputs = Core.TakeOutputs())
+        for (IReadOnlyList<ReactorOutput> outputs = Core.Outputs.Take(); outputs.Count > 0; outputs = Core.Outputs.Take())
         {
-            foreach (DispatcherOutput output in outputs)
+            foreach (ReactorOutput output in outputs)
             {
                 CarryOut(output);
             }
@@ -174,11 +174,11 @@ internal sealed class DispatcherHarness
         }
     }
 
-    private void CarryOut(DispatcherOutput output)
+    private void CarryOut(ReactorOutput output)
     {
         switch (output)
         {
-            case DispatcherOutput.SendSession send:
+            case ReactorOutput.Send<SessionMessage> send:
                 Sessions.Add((send.Stream, send.Message));
                 if (AutoDrain)
                 {
@@ -186,7 +186,7 @@ internal sealed class DispatcherHarness
                 }
 
                 break;
-            case DispatcherOutput.SendAssignments send:
+            case ReactorOutput.Send<AssignmentsMessage> send:
                 Assignments.Add((send.Stream, send.Message, View));
                 if (AutoDrain)
                 {
@@ -194,9 +194,9 @@ internal sealed class DispatcherHarness
                 }
 
                 break;
-            case DispatcherOutput.CloseStream close:
-                Closed.Add((close.Stream, close.Code, close.Reason));
-                Core.OnStreamClosed(close.Stream);
+            case ReactorOutput.CloseStream close:
+                Closed.Add((close.Stream, close.Reason!.Code, close.Reason.Message));
+                Core.OnStreamClosed(close.Stream, Now);
                 break;
             case DispatcherOutput.Post post:
                 Posted.Add(post.Command);
@@ -205,7 +205,7 @@ internal sealed class DispatcherHarness
             case DispatcherOutput.RequestSecret request:
                 SecretRequests.Add(request);
                 break;
-            case DispatcherOutput.Respond answer:
+            case ReactorOutput.Respond answer:
                 Responses.Add(answer.Request, answer.Error);
                 break;
         }

@@ -146,7 +146,7 @@ public sealed class NodeLivenessTests
         }
     }
 
-    private static string TaskIds(DispatcherOutput output) => string.Join(
+    private static string TaskIds(ReactorOutput output) => string.Join(
         ' ', Assert.IsType<DispatcherCommand.OrphanTasks>(Assert.IsType<DispatcherOutput.Post>(output).Command).TaskIds);
 
     private IReadOnlyList<string> OnTimer(double periods) => _liveness.OnTimer(_state.View, _state.Now + (periods * Period));

@@ -99,11 +99,11 @@ public sealed class NodeSessionsTests
                 _sessions.Remove("n1");
                 break;
             default:
-                _sessions.Clear(DispatcherErrors.NotLeader());
+                _sessions.Clear(ReactorErrors.NotLeader());
                 break;
         }
 
-        DispatcherOutput.Respond response = Assert.Single(_outputs.Take().OfType<DispatcherOutput.Respond>());
+        ReactorOutput.Respond response = Assert.Single(_outputs.Take().OfType<ReactorOutput.Respond>());
         Assert.Equal((77L, expected), (response.Request, response.Error!.Code));
     }
 
@@ -114,11 +114,11 @@ public sealed class NodeSessionsTests
         return session;
     }
 
-    private SessionMessage Sent() => Assert.IsType<DispatcherOutput.SendSession>(Assert.Single(_outputs.Take())).Message;
+    private SessionMessage Sent() => Assert.IsType<ReactorOutput.Send<SessionMessage>>(Assert.Single(_outputs.Take())).Message;
 
     private (long Stream, string Reason) Closed()
     {
-        DispatcherOutput.CloseStream closed = Assert.IsType<DispatcherOutput.CloseStream>(Assert.Single(_outputs.Take()));
-        return (closed.Stream, closed.Reason);
+        ReactorOutput.CloseStream closed = Assert.IsType<ReactorOutput.CloseStream>(Assert.Single(_outputs.Take()));
+        return (closed.Stream, closed.Reason!.Message);
     }
 }

@@ -28,7 +28,7 @@ public sealed class TaskStatusReportsTests
         DispatcherOutput.Post post = Assert.Single(Posts());
         Assert.Equal("t1", TaskIds(post));
         _reports.OnPosted(post.Id, null, _state.Now);
-        Assert.Equal(new DispatcherOutput.Respond(1, null), Assert.Single(_outputs.Take()));
+        Assert.Equal(new ReactorOutput.Respond(1, null), Assert.Single(_outputs.Take()));
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class TaskStatusReportsTests
         Assert.Empty(_outputs.Take());
         _reports.OnPosted(posts[1].Id, null, _state.Now);
 
-        DispatcherOutput.Respond response = Assert.IsType<DispatcherOutput.Respond>(Assert.Single(_outputs.Take()));
+        ReactorOutput.Respond response = Assert.IsType<ReactorOutput.Respond>(Assert.Single(_outputs.Take()));
         Assert.Equal((1L, SwarmErrorCode.OutcomeUnknown), (response.Request, response.Error!.Code));
     }
 
@@ -81,10 +81,10 @@ public sealed class TaskStatusReportsTests
         Add(2, "t2");
         DispatcherOutput.Post post = Assert.Single(Posts());
 
-        _reports.Clear(DispatcherErrors.NotLeader());
+        _reports.Clear(ReactorErrors.NotLeader());
         _reports.OnPosted(post.Id, null, _state.Now);
 
-        Assert.Equal([1L, 2L], _outputs.Take().Cast<DispatcherOutput.Respond>().Select(response => response.Request));
+        Assert.Equal([1L, 2L], _outputs.Take().Cast<ReactorOutput.Respond>().Select(response => response.Request));
         Assert.Null(_reports.NextTimer);
     }
 

@@ -25,7 +25,7 @@ public sealed class NetworkKeyCoreTests
         Write();
 
         Assert.True(NetworkKeyRing.IsComplete(Cluster));
-        Assert.Null(_core.TakeOutput());
+        Assert.Null(TakeOutput());
         Assert.Equal(_state.Now + Interval, _core.NextTimer);
     }
 
@@ -33,7 +33,7 @@ public sealed class NetworkKeyCoreTests
     public void OnChanges_ClusterIsCreatedLater_CreatesItsKeys()
     {
         Start();
-        Assert.Null(_core.TakeOutput());
+        Assert.Null(TakeOutput());
 
         _state.Put(TestObjects.Cluster());
         _core.OnChanges(_state.View, _state.TakeChanges(), _state.Now);
@@ -52,7 +52,7 @@ public sealed class NetworkKeyCoreTests
 
         _state.Now += Interval - TimeSpan.FromSeconds(1);
         _core.OnTimer(_state.Now);
-        Assert.Null(_core.TakeOutput());
+        Assert.Null(TakeOutput());
         _state.Now += TimeSpan.FromSeconds(1);
         _core.OnTimer(_state.Now);
         Write();
@@ -67,7 +67,7 @@ public sealed class NetworkKeyCoreTests
     {
         _state.Put(TestObjects.Cluster());
         Start();
-        Assert.NotNull(_core.TakeOutput());
+        Assert.NotNull(TakeOutput());
 
         _core.OnWritten(isWritten: false, _state.Now);
 
@@ -86,7 +86,7 @@ public sealed class NetworkKeyCoreTests
 
         _core.StopLeading();
 
-        Assert.Null(_core.TakeOutput());
+        Assert.Null(TakeOutput());
         Assert.Null(_core.NextTimer);
     }
 
@@ -95,7 +95,7 @@ public sealed class NetworkKeyCoreTests
     {
         _state.Put(TestObjects.Cluster());
         Start();
-        NetworkKeyChange change = _core.TakeOutput()!;
+        NetworkKeyChange change = TakeOutput()!;
         Apply(change);
         Cluster first = Cluster;
 
@@ -109,7 +109,7 @@ public sealed class NetworkKeyCoreTests
 
     private void Write()
     {
-        Apply(_core.TakeOutput()!);
+        Apply(TakeOutput()!);
         _core.OnChanges(_state.View, _state.TakeChanges(), _state.Now);
         _core.OnWritten(isWritten: true, _state.Now);
     }
@@ -119,4 +119,6 @@ public sealed class NetworkKeyCoreTests
         IReadOnlyList<ByteString> secrets = NetworkKeyRing.CreateSecrets(() => [.. Enumerable.Repeat(++_secrets, 16)]);
         _state.Apply(tx => change.Apply(tx, secrets));
     }
+
+    private NetworkKeyChange? TakeOutput() => (NetworkKeyChange?)_core.Outputs.Take().SingleOrDefault();
 }

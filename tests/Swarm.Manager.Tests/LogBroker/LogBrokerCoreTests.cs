@@ -354,20 +354,20 @@ public sealed partial class LogBrokerCoreTests
 
     private void Settle()
     {
-        for (IReadOnlyList<LogBrokerOutput> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
+        for (IReadOnlyList<ReactorOutput> outputs = _core.Outputs.Take(); outputs.Count > 0; outputs = _core.Outputs.Take())
         {
-            foreach (LogBrokerOutput output in outputs)
+            foreach (ReactorOutput output in outputs)
             {
                 CarryOut(output);
             }
         }
     }
 
-    private void CarryOut(LogBrokerOutput output)
+    private void CarryOut(ReactorOutput output)
     {
         switch (output)
         {
-            case LogBrokerOutput.SendLines send:
+            case ReactorOutput.Send<SubscribeLogsMessage> send:
                 _lines.AddRange(send.Message.Messages);
                 if (_readerReads)
                 {
@@ -375,7 +375,7 @@ public sealed partial class LogBrokerCoreTests
                 }
 
                 break;
-            case LogBrokerOutput.SendSubscription send:
+            case ReactorOutput.Send<SubscriptionMessage> send:
                 _told.Add((send.Stream, send.Message));
                 if (_nodesRead)
                 {
@@ -383,12 +383,12 @@ public sealed partial class LogBrokerCoreTests
                 }
 
                 break;
-            case LogBrokerOutput.CloseStream close:
+            case ReactorOutput.CloseStream close:
                 _closed.Add(close.Stream, close.Reason);
                 _core.OnStreamClosed(close.Stream, _state.Now);
                 break;
-            case LogBrokerOutput.ResumePublisher resume:
-                _resumed.Add(resume.Publisher);
+            case ReactorOutput.Respond resume:
+                _resumed.Add(resume.Request);
                 break;
         }
     }

@@ -57,15 +57,15 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
         }
 
         Core.Open(++_lastStream, nodeId, Now);
-        IReadOnlyList<NetworksOutput> outputs = Core.TakeOutputs();
-        foreach (NetworksOutput output in outputs.Where(o => o is NetworksOutput.CloseStream))
+        IReadOnlyList<ReactorOutput> outputs = Core.Outputs.Take();
+        foreach (ReactorOutput output in outputs.Where(o => o is ReactorOutput.CloseStream))
         {
             Execute(output);
         }
 
         _streams[nodeId] = _lastStream;
         node.StartStream();
-        foreach (NetworksOutput output in outputs.Where(o => o is NetworksOutput.Send))
+        foreach (ReactorOutput output in outputs.Where(o => o is ReactorOutput.Send<EncodedNetworkChanges>))
         {
             Execute(output);
         }
@@ -142,20 +142,20 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
 
     private void ExecuteOutputs()
     {
-        for (IReadOnlyList<NetworksOutput> outputs = Core.TakeOutputs(); outputs.Count > 0; outputs = Core.TakeOutputs())
+        for (IReadOnlyList<ReactorOutput> outputs = Core.Outputs.Take(); outputs.Count > 0; outputs = Core.Outputs.Take())
         {
-            foreach (NetworksOutput output in outputs)
+            foreach (ReactorOutput output in outputs)
             {
                 Execute(output);
             }
         }
     }
 
-    private void Execute(NetworksOutput output)
+    private void Execute(ReactorOutput output)
     {
         switch (output)
         {
-            case NetworksOutput.Send send:
+            case ReactorOutput.Send<EncodedNetworkChanges> send:
                 string receiver = NodeOf(send.Stream);
                 NetworkChanges message = NetworkChanges.Parser.ParseFrom(send.Message.ToByteArray());
                 Encoded.Add(send.Message);
@@ -167,9 +167,9 @@ internal sealed class NetworksHarness(NetworkStreamOptions? options = null)
                 }
 
                 break;
-            case NetworksOutput.CloseStream close:
+            case ReactorOutput.CloseStream close:
                 string nodeId = NodeOf(close.Stream);
-                Closed.Add((nodeId, close.Reason.Code));
+                Closed.Add((nodeId, close.Reason!.Code));
                 _streams.Remove(nodeId);
                 _waiting.Remove(nodeId);
                 Core.OnStreamClosed(close.Stream, Now);

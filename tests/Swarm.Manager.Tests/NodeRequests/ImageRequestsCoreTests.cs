@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Output = Swarm.Manager.NodeRequestsOutput;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Requests;
@@ -13,7 +12,7 @@ public sealed class ImageRequestsCoreTests
     private readonly TestState _state = new();
     private readonly NodeRequestOptions _options = new();
     private readonly NodeRequestsCore _core;
-    private readonly List<Output> _outputs = [];
+    private readonly List<ReactorOutput> _outputs = [];
 
     public ImageRequestsCoreTests()
     {
@@ -40,7 +39,7 @@ public sealed class ImageRequestsCoreTests
 
         string id = Start("containers");
 
-        Assert.Equal(id, Assert.Single(_outputs.OfType<Output.SendRequest>()).Request.ImagesId);
+        Assert.Equal(id, Assert.Single(_outputs.OfType<ReactorOutput.Send<NodeRequest>>()).Message.ImagesId);
         _core.ConnectExec(id, "containers");
         Assert.Null(_core.NextTimer);
         _core.EndExec(id);
@@ -98,11 +97,11 @@ public sealed class ImageRequestsCoreTests
         return id;
     }
 
-    private SwarmException Failure(string id) => _outputs.OfType<Output.FailExec>().Single(f => f.ExecId == id).Reason;
+    private SwarmException Failure(string id) => _outputs.OfType<ExecFailure>().Single(f => f.ExecId == id).Reason;
 
     private void Drain()
     {
-        for (IReadOnlyList<Output> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
+        for (IReadOnlyList<ReactorOutput> outputs = _core.Outputs.Take(); outputs.Count > 0; outputs = _core.Outputs.Take())
         {
             _outputs.AddRange(outputs);
         }

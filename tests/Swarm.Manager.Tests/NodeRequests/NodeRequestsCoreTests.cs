@@ -4,7 +4,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using Output = Swarm.Manager.NodeRequestsOutput;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Requests;
@@ -18,7 +17,7 @@ public sealed class NodeRequestsCoreTests
     private readonly TestState _state = new();
     private readonly NodeRequestOptions _options = new() { MaxExecs = 2, MaxUsageReaders = 2 };
     private readonly NodeRequestsCore _core;
-    private readonly List<Output> _outputs = [];
+    private readonly List<ReactorOutput> _outputs = [];
 
     public NodeRequestsCoreTests()
     {
@@ -40,7 +39,7 @@ public sealed class NodeRequestsCoreTests
 
         string id = StartExec("t1");
 
-        Assert.Equal((Node1, id), (Requests().Single().Stream, Requests().Single().Request.ExecId));
+        Assert.Equal((Node1, id), (Requests().Single().Stream, Requests().Single().Message.ExecId));
         _core.ConnectExec(id, "n1");
         Assert.Null(_core.NextTimer);
         _core.EndExec(id);
@@ -55,7 +54,7 @@ public sealed class NodeRequestsCoreTests
 
         Follow(Node1, "n1");
 
-        Assert.Equal(id, Requests().Single().Request.ExecId);
+        Assert.Equal(id, Requests().Single().Message.ExecId);
     }
 
     [Fact]
@@ -145,7 +144,7 @@ public sealed class NodeRequestsCoreTests
         Drain();
 
         Assert.Equal((SwarmErrorCode.Aborted, SwarmErrorCode.NotLeader), (Failure(started).Code, Failure(waiting).Code));
-        Assert.Contains(_outputs, static o => o is Output.CloseStream { Stream: Node1 });
+        Assert.Contains(_outputs, static o => o is ReactorOutput.CloseStream { Stream: Node1 });
         Assert.Null(_core.NextTimer);
         Assert.Equal(SwarmErrorCode.NotLeader, Assert.Throws<SwarmException>(() => StartExec("t1")).Code);
     }
@@ -294,15 +293,15 @@ public sealed class NodeRequestsCoreTests
         Read(Reader + 1);
         Read(Reader + 2);
 
-        Output.CloseStream closed = Assert.Single(_outputs.OfType<Output.CloseStream>());
-        Assert.Equal((Reader + 2, SwarmErrorCode.ResourceExhausted), (closed.Stream, closed.Reason.Code));
+        ReactorOutput.CloseStream closed = Assert.Single(_outputs.OfType<ReactorOutput.CloseStream>());
+        Assert.Equal((Reader + 2, SwarmErrorCode.ResourceExhausted), (closed.Stream, closed.Reason!.Code));
     }
 
-    private List<Output.SendRequest> Requests() => [.. _outputs.OfType<Output.SendRequest>()];
+    private List<ReactorOutput.Send<NodeRequest>> Requests() => [.. _outputs.OfType<ReactorOutput.Send<NodeRequest>>()];
 
-    private List<Output.SendUsage> Reports() => [.. _outputs.OfType<Output.SendUsage>()];
+    private List<ReactorOutput.Send<UsageReport>> Reports() => [.. _outputs.OfType<ReactorOutput.Send<UsageReport>>()];
 
-    private SwarmException Failure(string id) => _outputs.OfType<Output.FailExec>().Single(f => f.ExecId == id).Reason;
+    private SwarmException Failure(string id) => _outputs.OfType<ExecFailure>().Single(f => f.ExecId == id).Reason;
 
     private string StartExec(string task)
     {
@@ -347,16 +346,16 @@ public sealed class NodeRequestsCoreTests
     // Each message is written immediately.
     private void Drain()
     {
-        for (IReadOnlyList<Output> outputs = _core.TakeOutputs(); outputs.Count > 0; outputs = _core.TakeOutputs())
+        for (IReadOnlyList<ReactorOutput> outputs = _core.Outputs.Take(); outputs.Count > 0; outputs = _core.Outputs.Take())
         {
             _outputs.AddRange(outputs);
-            foreach (Output output in outputs)
+            foreach (ReactorOutput output in outputs)
             {
-                if (output is Output.SendRequest { Stream: var node })
+                if (output is ReactorOutput.Send<NodeRequest> { Stream: var node })
                 {
                     _core.OnDrained(node, _state.Now);
                 }
-                else if (output is Output.SendUsage { Stream: var reader })
+                else if (output is ReactorOutput.Send<UsageReport> { Stream: var reader })
                 {
                     _core.OnDrained(reader, _state.Now);
                 }

@@ -41,7 +41,7 @@ public sealed class ReactorTests : IDisposable
             });
         }
 
-        _reactor = new Reactor(_writer, _slow, _core, static () => { }, NullLogger.Instance);
+        _reactor = new Reactor(_writer, _slow, _core, NullLogger.Instance);
         _reactor.Start();
         _slow.Pump();
     }

@@ -11,6 +11,8 @@ internal sealed class RecordingCore : IReactorCore
 
     public DateTimeOffset? NextTimer => null;
 
+    public ReactorOutputs Outputs { get; } = new();
+
     public int Resets { get; private set; }
 
     public int Terms { get; private set; }

@@ -50,7 +50,7 @@ public sealed class RoleCoreTests
             _core.OnTimer(due);
         }
 
-        Assert.Equal(new RoleOutput.AddVote("new"), Assert.Single(_core.TakeOutputs()));
+        Assert.Equal(new RoleOutput.AddVote("new"), Assert.Single(_core.Outputs.Take()));
         _core.OnVoteAdded("new", isVoter: false, error: null, _state.Now);
         return _core.NextTimer!.Value - _state.Now;
     }

@@ -33,7 +33,7 @@ public sealed class VolumesCoreTests
         _core.StartLeading(_state.View, _state.Now);
 
         Succeed(VolumeActionKind.Create, static tx => VolumeWrites.SetCreated(tx, "v1", new VolumeInfo { VolumeId = "plugin-v1" }));
-        Assert.Empty(_core.TakeOutputs());
+        Assert.Empty(TakeCalls());
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingPublish)));
         VolumeCall attach = Succeed(
@@ -42,27 +42,27 @@ public sealed class VolumesCoreTests
         Assert.Equal("plugin-n1", attach.PluginNodeId);
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingNodeUnpublish)).WithPendingDelete(true));
-        Assert.Empty(_core.TakeOutputs());
+        Assert.Empty(TakeCalls());
 
         _state.Apply(static tx => VolumeWrites.SetReleased(tx, "v1", "n1"));
         Commit();
         Succeed(VolumeActionKind.Unpublish, static tx => VolumeWrites.SetUnpublished(tx, new(VolumeActionKind.Unpublish, "v1", "n1")));
         Succeed(VolumeActionKind.Delete, static tx => VolumeWrites.Remove(tx, "v1"));
         Assert.Null(_state.Get<Volume>("v1"));
-        Assert.Empty(_core.TakeOutputs());
+        Assert.Empty(TakeCalls());
     }
 
     [Fact]
     public void VolumeForOneNode_IsAttachedAfterTheOtherNodeReleasedIt()
     {
         Lead(TestObjects.Volume("v1", Status("n1", State.PendingNodeUnpublish), Status("n2", State.PendingPublish)));
-        Assert.Empty(_core.TakeOutputs());
+        Assert.Empty(TakeCalls());
 
         _state.Apply(static tx => VolumeWrites.SetReleased(tx, "v1", "n1"));
         Commit();
 
         Succeed(VolumeActionKind.Unpublish, static tx => VolumeWrites.SetUnpublished(tx, new(VolumeActionKind.Unpublish, "v1", "n1")));
-        Assert.Equal(new VolumeAction(VolumeActionKind.Publish, "v1", "n2"), Assert.Single(_core.TakeOutputs()).Action);
+        Assert.Equal(new VolumeAction(VolumeActionKind.Publish, "v1", "n2"), Assert.Single(TakeCalls()).Action);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class VolumesCoreTests
 
         Lead(volume);
 
-        Assert.Equal(new VolumeAction(VolumeActionKind.Publish, "v1", "n2"), Assert.Single(_core.TakeOutputs()).Action);
+        Assert.Equal(new VolumeAction(VolumeActionKind.Publish, "v1", "n2"), Assert.Single(TakeCalls()).Action);
     }
 
     [Fact]
@@ -83,8 +83,8 @@ public sealed class VolumesCoreTests
         var delays = new List<double>();
         for (int i = 0; i < 12; i++)
         {
-            _core.OnEnded(Assert.Single(_core.TakeOutputs()), isDone: false, _state.Now);
-            Assert.Empty(_core.TakeOutputs());
+            _core.OnEnded(Assert.Single(TakeCalls()), isDone: false, _state.Now);
+            Assert.Empty(TakeCalls());
             delays.Add((_core.NextTimer!.Value - _state.Now).TotalSeconds);
             _state.Now = _core.NextTimer.Value;
             _core.OnTimer(_state.Now);
@@ -97,24 +97,24 @@ public sealed class VolumesCoreTests
     public void CallInProgress_VolumeChanges_NextCallWaits()
     {
         Lead(TestObjects.Volume("v1", Status("n1", State.PendingPublish)));
-        VolumeCall attach = Assert.Single(_core.TakeOutputs());
+        VolumeCall attach = Assert.Single(TakeCalls());
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingUnpublish)));
-        Assert.Empty(_core.TakeOutputs());
+        Assert.Empty(TakeCalls());
         _core.OnEnded(attach, isDone: true, _state.Now);
 
-        Assert.Equal(new VolumeAction(VolumeActionKind.Unpublish, "v1", "n1"), Assert.Single(_core.TakeOutputs()).Action);
+        Assert.Equal(new VolumeAction(VolumeActionKind.Unpublish, "v1", "n1"), Assert.Single(TakeCalls()).Action);
     }
 
     [Fact]
     public void NewLeader_RepeatsTheCall_AndIgnoresTheOldOne()
     {
         Lead(TestObjects.Volume("v1", Status("n1", State.PendingPublish)));
-        VolumeCall old = Assert.Single(_core.TakeOutputs());
+        VolumeCall old = Assert.Single(TakeCalls());
 
         _core.StopLeading();
         _core.StartLeading(_state.View, _state.Now);
-        VolumeCall repeated = Assert.Single(_core.TakeOutputs());
+        VolumeCall repeated = Assert.Single(TakeCalls());
         Assert.Equal(old.Action, repeated.Action);
         _core.OnEnded(old, isDone: false, _state.Now);
 
@@ -128,10 +128,10 @@ public sealed class VolumesCoreTests
         _state.Remove<Node>("n1");
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", Status("n1", State.PendingUnpublish)));
 
-        Assert.Equal("plugin-n1", Assert.Single(_core.TakeOutputs()).PluginNodeId);
+        Assert.Equal("plugin-n1", Assert.Single(TakeCalls()).PluginNodeId);
 
         _core.StartLeading(_state.View, _state.Now);
-        Assert.Equal("", Assert.Single(_core.TakeOutputs()).PluginNodeId);
+        Assert.Equal("", Assert.Single(TakeCalls()).PluginNodeId);
     }
 
     [Fact]
@@ -140,11 +140,11 @@ public sealed class VolumesCoreTests
         Volume volume = TestObjects.Volume("v1", Status("gone", State.PendingUnpublish), Status("n1", State.Published));
         volume.Spec.AccessMode.Scope = Scope.MultiNode;
         Lead(volume);
-        Assert.Empty(_core.TakeOutputs());
+        Assert.Empty(TakeCalls());
 
         Put(_state.Get<Volume>("v1")!.WithStatus("n1", null));
 
-        Assert.Equal(new VolumeAction(VolumeActionKind.Unpublish, "v1", "gone"), Assert.Single(_core.TakeOutputs()).Action);
+        Assert.Equal(new VolumeAction(VolumeActionKind.Unpublish, "v1", "gone"), Assert.Single(TakeCalls()).Action);
     }
 
     private static VolumePublishStatus Status(string node, State state) => new() { NodeId = node, State = state };
@@ -167,11 +167,13 @@ public sealed class VolumesCoreTests
     // The plugin executes the next call, and the result is written.
     private VolumeCall Succeed(VolumeActionKind kind, Action<IStoreTransaction> write)
     {
-        VolumeCall call = Assert.Single(_core.TakeOutputs());
+        VolumeCall call = Assert.Single(TakeCalls());
         Assert.Equal(kind, call.Action.Kind);
         _state.Apply(write);
         Commit();
         _core.OnEnded(call, isDone: true, _state.Now);
         return call;
     }
+
+    private VolumeCall[] TakeCalls() => [.. _core.Outputs.Take().Cast<VolumeCall>()];
 }

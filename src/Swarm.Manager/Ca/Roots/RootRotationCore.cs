@@ -40,7 +40,6 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
     private IStoreReader? _view;
     private ByteString _newRoot = ByteString.Empty;
     private CertificateAuthorityInfo? _authority;
-    private RootRotationOutput? _output;
     private DateTimeOffset? _due;
     private DateTimeOffset _nextRequest;
     private bool _isLeader;
@@ -55,14 +54,8 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
     /// <summary>The reason why the new root certificate cannot be used. Empty if there is no such problem.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <summary>Returns the next write, and forgets it.</summary>
-    /// <returns>The write. Null if there is none.</returns>
-    public RootRotationOutput? TakeOutput()
-    {
-        RootRotationOutput? taken = _output;
-        _output = null;
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -76,7 +69,8 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
     /// <inheritdoc/>
     public void StopLeading()
     {
-        (_isLeader, _isWriting, _output, _due, _authority) = (false, false, null, null, null);
+        (_isLeader, _isWriting, _due, _authority) = (false, false, null, null);
+        Outputs.Clear();
         (_newRoot, Problem) = (ByteString.Empty, "");
         _waiting.Clear();
         _offline.Clear();
@@ -286,5 +280,11 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
             && ClientRecords.TrustRoot(_view, ClusterCa.DigestOf(root), now);
     }
 
-    private void Write(RootRotationOutput output) => (_isWriting, _output) = (true, output);
+    // Only the last decision of a step is written.
+    private void Write(RootRotationOutput output)
+    {
+        _isWriting = true;
+        Outputs.Clear();
+        Outputs.Add(output);
+    }
 }

@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Leads changes of the root certificate to their end, while this manager is the leader. Thread-safe.</summary>
-internal sealed class RootRotationManager : IAsyncDisposable
+internal sealed class RootRotationManager : IStartable
 {
     private readonly RootRotationCore _core;
     private readonly ICertificateIssuer _issuer;
@@ -29,7 +29,7 @@ internal sealed class RootRotationManager : IAsyncDisposable
     {
         (_issuer, _managers, _logger) = (issuer, managers, logger);
         _core = new RootRotationCore(options, issuer);
-        _reactor = new Reactor(writer, mailbox, _core, Execute, logger);
+        _reactor = new Reactor(writer, mailbox, _core, logger, Execute) { AfterStep = LogProblem };
     }
 
     /// <summary>Starts to process changes of the store and of the managers.</summary>
@@ -51,31 +51,29 @@ internal sealed class RootRotationManager : IAsyncDisposable
         _managers.Members.Where(static m => m.Reachability != RaftMemberStatus.Types.Reachability.Unreachable).Select(static m => m.NodeId),
         now)));
 
-    private void Execute()
+    private void LogProblem()
     {
-        if (_core.Problem != _problem)
+        if (_core.Problem != _problem && _core.Problem.Length > 0)
         {
-            _problem = _core.Problem;
-            if (_problem.Length > 0)
-            {
-                RootsLog.NotUsable(_logger, _problem);
-            }
+            RootsLog.NotUsable(_logger, _core.Problem);
         }
 
-        for (RootRotationOutput? output = _core.TakeOutput(); output is not null; output = _core.TakeOutput())
+        _problem = _core.Problem;
+    }
+
+    private void Execute(ReactorOutput output)
+    {
+        switch (output)
         {
-            switch (output)
-            {
-                case RootRotationOutput.Request request:
-                    Post("root.request", tx => RootRotationWrites.Request(tx, request.NodeIds));
-                    break;
-                case RootRotationOutput.Finish finish:
-                    Finish(finish);
-                    break;
-                case RootRotationOutput.Forget:
-                    Post("root.forget", FormerRoots.Remove);
-                    break;
-            }
+            case RootRotationOutput.Request request:
+                Post("root.request", tx => RootRotationWrites.Request(tx, request.NodeIds));
+                break;
+            case RootRotationOutput.Finish finish:
+                Finish(finish);
+                break;
+            case RootRotationOutput.Forget:
+                Post("root.forget", FormerRoots.Remove);
+                break;
         }
     }
 

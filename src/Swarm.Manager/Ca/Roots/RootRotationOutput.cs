@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace Swarm.Manager;
 
 /// <summary>A write that <see cref="RootRotationCore"/> requests. <see cref="RootRotationManager"/> executes it.</summary>
-internal abstract record RootRotationOutput
+internal abstract record RootRotationOutput : ReactorOutput
 {
     /// <summary>Request new certificates from nodes.</summary>
     /// <param name="NodeIds">The ids of the nodes.</param>

@@ -222,6 +222,6 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         message.Changes.AddRange(changes);
         stream.Busy = true;
         stream.LastSent = now;
-        outputs.Add(new DispatcherOutput.SendAssignments(stream.Number, message));
+        outputs.Send(stream.Number, message);
     }
 }

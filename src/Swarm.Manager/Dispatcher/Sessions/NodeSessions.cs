@@ -269,6 +269,6 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             message.NetworkBootstrapKeys.AddRange(_cluster.NetworkBootstrapKeys);
         }
 
-        outputs.Add(new DispatcherOutput.SendSession(session.Stream, message));
+        outputs.Send(session.Stream, message);
     }
 }
