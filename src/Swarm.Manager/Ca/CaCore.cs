@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -15,7 +14,8 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class CaCore(CaOptions options) : IReactorCore
 {
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _retries = new();
+    private readonly TimerQueue<long> _waitLimits = new();
     private readonly MarkedSet<string> _unsigned = new();
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private readonly SortedDictionary<long, string> _waiters = [];
@@ -27,7 +27,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Cluster];
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => _timers.Next;
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_retries.Next, _waitLimits.Next);
 
     /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
@@ -104,7 +104,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     {
         if (_inProgress.Remove(request.NodeId))
         {
-            _timers.Set("n:" + request.NodeId, now + options.ExternalRetryDelay);
+            _retries.Set(request.NodeId, now + options.ExternalRetryDelay);
             SignMore();
         }
     }
@@ -119,7 +119,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 
         if (error is not null)
         {
-            _timers.Set("n:" + write.NodeId, now + options.RetryDelay);
+            _retries.Set(write.NodeId, now + options.RetryDelay);
         }
         else if (_view?.Get<Node>(write.NodeId) is { } node)
         {
@@ -160,7 +160,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
             }
 
             requests.Add(request);
-            _timers.Set(WaitTimer(request), now + options.MaxWait);
+            _waitLimits.Set(request, now + options.MaxWait);
         }
     }
 
@@ -169,7 +169,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     {
         if (_waiters.Remove(request, out string? nodeId))
         {
-            _timers.Cancel(WaitTimer(request));
+            _waitLimits.Cancel(request);
             List<long> requests = _waitersByNode[nodeId];
             requests.Remove(request);
             if (requests.Count == 0)
@@ -182,29 +182,23 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(DateTimeOffset now)
     {
-        while (_timers.TryTakeDue(now, out string key))
+        while (_retries.TryTakeDue(now, out string nodeId))
         {
-            string subject = key[2..];
-            if (key[0] == 'n')
+            if (_view?.Get<Node>(nodeId) is { } node)
             {
-                if (_view?.Get<Node>(subject) is { } node)
-                {
-                    UpdateNode(node);
-                }
+                UpdateNode(node);
             }
-            else
-            {
-                long request = long.Parse(subject, CultureInfo.InvariantCulture);
-                string nodeId = _waiters[request];
-                RemoveWaiter(request);
-                Outputs.Respond(request, null, CreateResponse(_view!.Get<Node>(nodeId)!));
-            }
+        }
+
+        while (_waitLimits.TryTakeDue(now, out long request))
+        {
+            Node node = _view!.Get<Node>(_waiters[request])!;
+            RemoveWaiter(request);
+            Outputs.Respond(request, null, CreateResponse(node));
         }
 
         SignMore();
     }
-
-    private static string WaitTimer(long request) => "w:" + request.ToString(CultureInfo.InvariantCulture);
 
     private static SwarmException NotFound(string nodeId) => new(SwarmErrorCode.NotFound, $"node not found: {nodeId}");
 
@@ -266,7 +260,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
             }
 
             _inProgress.Add(nodeId);
-            _timers.Cancel("n:" + nodeId);
+            _retries.Cancel(nodeId);
             Outputs.Add(new CaOutput.Sign(nodeId, node.Certificate.Csr, node.Certificate.Role, cluster, crossCertificates));
             return true;
         });

@@ -13,7 +13,7 @@ internal sealed partial class LogBrokerCore
             if (subscription.Follows && LogCompletion.IsComplete(subscription, _view!))
             {
                 subscription.Follows = false;
-                _timers.Set(ResponseTimer(subscription), now + options.NodeResponseTimeout);
+                _responseLimits.Set(subscription.Id, now + options.NodeResponseTimeout);
                 foreach ((string nodeId, LogNode node) in subscription.Nodes)
                 {
                     RequestEnd(subscription, nodeId, node, now);

@@ -40,7 +40,7 @@ internal sealed partial class LogBrokerCore
         AddNodes(subscription, now);
         if (!subscription.Follows)
         {
-            _timers.Set(ResponseTimer(subscription), now + options.NodeResponseTimeout);
+            _responseLimits.Set(subscription.Id, now + options.NodeResponseTimeout);
         }
 
         Flush(subscription, now);
@@ -117,9 +117,9 @@ internal sealed partial class LogBrokerCore
         if (message.Messages.Count > 0 && !subscription.TryAdd(message.Messages))
         {
             subscription.Blocked.Add(publisher);
-            if (!_timers.IsSet(BlockedTimer(subscription)))
+            if (!_slowReaders.IsSet(subscription.Id))
             {
-                _timers.Set(BlockedTimer(subscription), now + options.SlowReaderTimeout);
+                _slowReaders.Set(subscription.Id, now + options.SlowReaderTimeout);
             }
 
             return false;
@@ -270,9 +270,9 @@ internal sealed partial class LogBrokerCore
             default:
                 node.State = LogNodeState.Connecting;
                 node.ConnectDeadline = now + options.NodeConnectTimeout;
-                if (!_timers.IsSet(ConnectTimer(subscription)))
+                if (!_connectLimits.IsSet(subscription.Id))
                 {
-                    _timers.Set(ConnectTimer(subscription), node.ConnectDeadline);
+                    _connectLimits.Set(subscription.Id, node.ConnectDeadline);
                 }
 
                 break;
@@ -296,8 +296,25 @@ internal sealed partial class LogBrokerCore
 
         if (next is { } time)
         {
-            _timers.Set(ConnectTimer(subscription), time);
+            _connectLimits.Set(subscription.Id, time);
         }
+
+        Flush(subscription, now);
+    }
+
+    private void ReportNoResponse(LogSubscription subscription, DateTimeOffset now)
+    {
+        foreach ((string nodeId, LogNode node) in subscription.Nodes)
+        {
+            // Include nodes that are not connected yet. If such a node connected later and did not respond, the reader would wait forever.
+            if (node.State is LogNodeState.Requested or LogNodeState.Connecting)
+            {
+                string what = node.State == LogNodeState.Requested ? "does not respond. The logs of its tasks are missing" : NotConnected;
+                ReportMissing(subscription, nodeId, node, what, now);
+            }
+        }
+
+        Flush(subscription, now);
     }
 
     private void OnListenerClosed(string nodeId, DateTimeOffset now)

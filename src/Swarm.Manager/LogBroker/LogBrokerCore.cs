@@ -14,7 +14,10 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerator ids) : IReactorCore
 {
-    private readonly TimerQueue _timers = new();
+    // The key of each timer is the id of a subscription.
+    private readonly TimerQueue<string> _slowReaders = new();
+    private readonly TimerQueue<string> _connectLimits = new();
+    private readonly TimerQueue<string> _responseLimits = new();
     private readonly SortedDictionary<string, LogSubscription> _subscriptions = new(StringComparer.Ordinal);
     private readonly Dictionary<long, LogSubscription> _readers = [];
     private readonly SortedDictionary<string, LogListener> _listeners = new(StringComparer.Ordinal);
@@ -26,7 +29,7 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Service, ObjectKind.Node];
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => _timers.Next;
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_slowReaders.Next, _connectLimits.Next, _responseLimits.Next);
 
     /// <summary>The number of open subscriptions.</summary>
     public int SubscriptionCount => _subscriptions.Count;
@@ -62,7 +65,9 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
         _listeners.Clear();
         _listenerStreams.Clear();
         _publishers.Clear();
-        _timers.Clear();
+        _slowReaders.Clear();
+        _connectLimits.Clear();
+        _responseLimits.Clear();
         _view = null;
     }
 
@@ -127,45 +132,26 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
         }
     }
 
-    /// <summary>Processes all timers that are due.</summary>
+    /// <summary>Processes all timers that are due, the earliest first.</summary>
     public void OnTimer(DateTimeOffset now)
     {
-        while (_timers.TryTakeDue(now, out string key))
+        while (NextTimer is { } due && due <= now)
         {
-            LogSubscription subscription = _subscriptions[key[2..]];
-            if (key[0] == 'b')
+            if (_slowReaders.TryTakeDue(due, out string id))
             {
-                subscription.StartDropping();
-                ResumeAll(subscription);
+                _subscriptions[id].StartDropping();
+                ResumeAll(_subscriptions[id]);
             }
-            else if (key[0] == 'c')
+            else if (_connectLimits.TryTakeDue(due, out id))
             {
-                ReportNotConnected(subscription, now);
-                Flush(subscription, now);
+                ReportNotConnected(_subscriptions[id], now);
             }
-            else
+            else if (_responseLimits.TryTakeDue(due, out id))
             {
-                foreach ((string nodeId, LogNode node) in subscription.Nodes)
-                {
-                    // Include nodes that are not connected yet. If such a node connected later and did not respond, the reader would wait
-                    // forever.
-                    if (node.State is LogNodeState.Requested or LogNodeState.Connecting)
-                    {
-                        string what = node.State == LogNodeState.Requested ? "does not respond. The logs of its tasks are missing" : NotConnected;
-                        ReportMissing(subscription, nodeId, node, what, now);
-                    }
-                }
-
-                Flush(subscription, now);
+                ReportNoResponse(_subscriptions[id], now);
             }
         }
     }
-
-    private static string BlockedTimer(LogSubscription subscription) => "b:" + subscription.Id;
-
-    private static string ResponseTimer(LogSubscription subscription) => "w:" + subscription.Id;
-
-    private static string ConnectTimer(LogSubscription subscription) => "c:" + subscription.Id;
 
     private void ResumeAll(LogSubscription subscription) => subscription.Blocked.RemoveWhere(publisher =>
     {
@@ -204,7 +190,7 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
         Outputs.Send(subscription.Stream, message);
         if (subscription.Blocked.Count > 0)
         {
-            _timers.Cancel(BlockedTimer(subscription));
+            _slowReaders.Cancel(subscription.Id);
             ResumeAll(subscription);
         }
     }
@@ -213,9 +199,9 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
     {
         _subscriptions.Remove(subscription.Id);
         _readers.Remove(subscription.Stream);
-        _timers.Cancel(BlockedTimer(subscription));
-        _timers.Cancel(ResponseTimer(subscription));
-        _timers.Cancel(ConnectTimer(subscription));
+        _slowReaders.Cancel(subscription.Id);
+        _responseLimits.Cancel(subscription.Id);
+        _connectLimits.Cancel(subscription.Id);
         ResumeAll(subscription);
         foreach (string nodeId in subscription.Nodes.Keys)
         {

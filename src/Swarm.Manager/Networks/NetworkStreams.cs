@@ -22,7 +22,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
     private readonly TaskDrains _drains = new();
 
     // The key of a timer is the node id: the next message of a connected node, or the end of the time to connect.
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
     private readonly MarkedSet<string> _markedNodes = new();
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -12,8 +11,7 @@ namespace Swarm.Manager;
 /// <content>Collects the measurements of the nodes, and sends them to readers. Without readers, the nodes do not measure.</content>
 internal sealed partial class NodeRequestsCore
 {
-    private const string UsagePrefix = "usage:";
-
+    private readonly TimerQueue<long> _usageReports = new();
     private readonly SortedDictionary<long, UsageReader> _usageReaders = [];
 
     // The last report of each node, with the time when it arrived.
@@ -49,7 +47,7 @@ internal sealed partial class NodeRequestsCore
         }
 
         // The first report waits for all nodes, but not longer than this.
-        _timers.Set(UsageTimer(stream), now + options.NodeConnectTimeout);
+        _usageReports.Set(stream, now + options.NodeConnectTimeout);
         SendFirstReports(now);
     }
 
@@ -82,13 +80,10 @@ internal sealed partial class NodeRequestsCore
         SendFirstReports(now);
     }
 
-    private static string UsageTimer(long stream) => UsagePrefix + stream.ToString(CultureInfo.InvariantCulture);
-
-    private void OnUsageTimer(string key, DateTimeOffset now)
+    private void OnUsageTimer(long stream, DateTimeOffset now)
     {
-        long stream = long.Parse(key.AsSpan(UsagePrefix.Length), CultureInfo.InvariantCulture);
         UsageReader reader = _usageReaders[stream];
-        _timers.Set(key, now + options.UsageInterval);
+        _usageReports.Set(stream, now + options.UsageInterval);
 
         // A slow reader misses reports. The next report contains the latest values.
         if (!reader.Busy)
@@ -110,7 +105,7 @@ internal sealed partial class NodeRequestsCore
             UsageReport report = CreateReport(reader, now);
             if (report.MissingNodeIds.Count == 0)
             {
-                _timers.Set(UsageTimer(stream), now + options.UsageInterval);
+                _usageReports.Set(stream, now + options.UsageInterval);
                 Send(stream, reader, report);
             }
 

@@ -15,10 +15,9 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGenerator ids) : IReactorCore
 {
-    private const string ExecPrefix = "exec:";
     private const string StoppedText = "the managers have a new leader, so the program was stopped. Start it again";
 
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _execLimits = new();
     private readonly SortedDictionary<string, RequestedNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<long, RequestedNode> _nodeStreams = [];
     private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
@@ -28,7 +27,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
 
     /// <inheritdoc/>
-    public DateTimeOffset? NextTimer => _timers.Next;
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_execLimits.Next, _usageReports.Next);
 
     /// <summary>The number of programs that clients run or want to run.</summary>
     public int ExecCount => _execs.Values.Count(static e => !e.IsForImages);
@@ -67,7 +66,8 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         _nodeStreams.Clear();
         _usageReaders.Clear();
         _measurements.Clear();
-        _timers.Clear();
+        _execLimits.Clear();
+        _usageReports.Clear();
         _view = null;
     }
 
@@ -96,7 +96,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         foreach (ExecCall exec in _execs.Values.Where(e => e.NodeId == nodeId && e.State == ExecState.Pending))
         {
             node.PendingExecs.Enqueue(exec.Id);
-            _timers.Set(ExecTimer(exec.Id), now + options.NodeResponseTimeout);
+            _execLimits.Set(exec.Id, now + options.NodeResponseTimeout);
         }
 
         Flush(node);
@@ -128,7 +128,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     {
         RequestedNode? node = _nodes.GetValueOrDefault(exec.NodeId);
         _execs.Add(exec.Id, exec);
-        _timers.Set(ExecTimer(exec.Id), now + (node is null ? options.NodeConnectTimeout : options.NodeResponseTimeout));
+        _execLimits.Set(exec.Id, now + (node is null ? options.NodeConnectTimeout : options.NodeResponseTimeout));
         if (node is not null)
         {
             node.PendingExecs.Enqueue(exec.Id);
@@ -148,14 +148,14 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         }
 
         exec.State = ExecState.Connected;
-        _timers.Cancel(ExecTimer(execId));
+        _execLimits.Cancel(execId);
     }
 
     /// <summary>The call of a client ended. Does nothing if the call is unknown.</summary>
     public void EndExec(string execId)
     {
         _execs.Remove(execId);
-        _timers.Cancel(ExecTimer(execId));
+        _execLimits.Cancel(execId);
     }
 
     /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
@@ -182,7 +182,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         }
         else if (_usageReaders.Remove(stream))
         {
-            _timers.Cancel(UsageTimer(stream));
+            _usageReports.Cancel(stream);
             if (_usageReaders.Count == 0)
             {
                 _measurements.Clear();
@@ -194,20 +194,16 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
-        while (_timers.TryTakeDue(now, out string key))
+        while (_execLimits.TryTakeDue(now, out string execId))
         {
-            if (key.StartsWith(ExecPrefix, StringComparison.Ordinal))
-            {
-                FailExec(_execs[key[ExecPrefix.Length..]]);
-            }
-            else
-            {
-                OnUsageTimer(key, now);
-            }
+            FailExec(_execs[execId]);
+        }
+
+        while (_usageReports.TryTakeDue(now, out long stream))
+        {
+            OnUsageTimer(stream, now);
         }
     }
-
-    private static string ExecTimer(string execId) => ExecPrefix + execId;
 
     private void FailExec(ExecCall exec)
     {

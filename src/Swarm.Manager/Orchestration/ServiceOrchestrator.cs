@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Starts;
 using Swarm.Orchestration.Updates;
@@ -30,7 +31,7 @@ public abstract class ServiceOrchestrator : IController
 
     private readonly SortedDictionary<string, ServiceEntry> _services = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _work = new();
-    private readonly DueQueue<SlotAddress> _due = new();
+    private readonly TimerQueue<SlotAddress> _due = new();
 
     // The services with tasks that wait until another service is ready.
     private readonly SortedSet<string> _held = new(StringComparer.Ordinal);
@@ -88,7 +89,7 @@ public abstract class ServiceOrchestrator : IController
     {
         ArgumentNullException.ThrowIfNull(context);
         _fit.Trim(context.Now);
-        while (_due.TryTake(context.Now, out SlotAddress address))
+        while (_due.TryTakeDue(context.Now, out SlotAddress address))
         {
             Enqueue(address.ServiceId, address.Key);
         }

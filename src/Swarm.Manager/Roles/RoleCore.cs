@@ -18,7 +18,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
     private const int MaxFrequentChecks = 100;
     private static readonly TimeSpan LearnerCheckInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _members = new(StringComparer.Ordinal);
     private readonly HashSet<string> _learners = new(StringComparer.Ordinal);

@@ -17,7 +17,7 @@ internal sealed class VolumesCore : IReactorCore
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
 
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
     private readonly Dictionary<string, VolumeCall> _inFlight = new(StringComparer.Ordinal);
     private readonly Dictionary<VolumeAction, (int Attempts, DateTimeOffset Due)> _failed = [];
 

@@ -2,6 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Manager;
 using Swarm.Orchestration.Replicated;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Tests.Support;
@@ -93,19 +94,19 @@ public sealed class PartsTests
     }
 
     [Fact]
-    public void DueQueue_SetAgain_KeepsOneTimeForEach()
+    public void TimerQueue_SetAgain_KeepsOneTimeForEach()
     {
-        var queue = new DueQueue<int>();
+        var queue = new TimerQueue<int>();
         queue.Set(1, Start.AddSeconds(5));
         queue.Set(2, Start.AddSeconds(3));
         queue.Set(1, Start.AddSeconds(1));
         queue.Set(3, Start.AddSeconds(2));
         queue.Set(3, null);
         Assert.Equal(Start.AddSeconds(1), queue.Next);
-        Assert.False(queue.TryTake(Start, out _));
-        Assert.True(queue.TryTake(Start.AddSeconds(9), out int item));
+        Assert.False(queue.TryTakeDue(Start, out _));
+        Assert.True(queue.TryTakeDue(Start.AddSeconds(9), out int item));
         Assert.Equal(1, item);
-        Assert.True(queue.TryTake(Start.AddSeconds(9), out item));
+        Assert.True(queue.TryTakeDue(Start.AddSeconds(9), out item));
         Assert.Equal(2, item);
         Assert.Null(queue.Next);
     }

@@ -22,7 +22,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     private readonly Dictionary<long, AssignmentStream> _byNumber = [];
 
     // The key of a timer is the node id.
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
 
     // Nodes with new marks since the last flush. So a change causes no work for other nodes.
     private readonly MarkedSet<string> _markedNodes = new();

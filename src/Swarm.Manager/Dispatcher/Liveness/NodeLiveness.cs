@@ -27,8 +27,8 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     private const int LastNodesGrace = 2;
 
     // Both queues have the node id as key.
-    private readonly TimerQueue _heartbeats = new();
-    private readonly TimerQueue _orphans = new();
+    private readonly TimerQueue<string> _heartbeats = new();
+    private readonly TimerQueue<string> _orphans = new();
 
     // The nodes that have not connected yet since this manager became the leader.
     private readonly SortedSet<string> _expected = new(StringComparer.Ordinal);

@@ -24,7 +24,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     private readonly Queue<string> _waiting = new();
     private readonly Dictionary<long, string> _inFlight = [];
     private readonly Dictionary<long, string> _rejections = [];
-    private readonly TimerQueue _retries = new();
+    private readonly TimerQueue<string> _retries = new();
     private long _lastRequest;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>

@@ -21,7 +21,7 @@ namespace Swarm.Manager;
 /// <param name="delay">The time for the managers, after the status of the worker is stored.</param>
 internal sealed class GossipPortWaits(TimeSpan delay)
 {
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
     private readonly HashSet<string> _notStored = new(StringComparer.Ordinal);
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>

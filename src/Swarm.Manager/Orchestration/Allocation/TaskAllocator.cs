@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Allocation;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
@@ -44,7 +45,7 @@ public sealed partial class TaskAllocator : IController
     private readonly TimeSpan _stopTimeout;
 
     // Rejected tasks that may still run. They keep their addresses until then.
-    private readonly DueQueue<string> _stopping = new();
+    private readonly TimerQueue<string> _stopping = new();
 
     private readonly Func<string, bool> _canHelp;
 
@@ -165,7 +166,7 @@ public sealed partial class TaskAllocator : IController
     public bool Reconcile(IControllerContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        while (_stopping.TryTake(context.Now, out string? id))
+        while (_stopping.TryTakeDue(context.Now, out string? id))
         {
             _networks.SetTask(id, null);
         }

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
@@ -19,7 +20,7 @@ public sealed class JobScheduler : IController
     private const string TimerKey = "next";
 
     private readonly WorkQueue<string> _work = new();
-    private readonly DueQueue<string> _due = new();
+    private readonly TimerQueue<string> _due = new();
 
     // The jobs with a planned run that waits for the end of the previous run.
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
@@ -51,7 +52,7 @@ public sealed class JobScheduler : IController
     public bool Reconcile(IControllerContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
-        while (_due.TryTake(context.Now, out string? due))
+        while (_due.TryTakeDue(context.Now, out string? due))
         {
             _work.Add(due);
         }

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Manager;
+
+/// <summary>
+/// Timers of one kind, each with a key. Timers that are due are returned in the order of time, then key. Not thread-safe.
+/// </summary>
+internal sealed class TimerQueue<T>
+    where T : notnull, IComparable<T>
+{
+    private readonly SortedSet<(DateTimeOffset Due, T Key)> _order = new(new ByDueThenKey());
+    private readonly Dictionary<T, DateTimeOffset> _due = [];
+
+    /// <summary>The time of the next timer. Null if no timer is set.</summary>
+    public DateTimeOffset? Next => _order.Count == 0 ? null : _order.Min.Due;
+
+    /// <summary>Sets a timer, and replaces an existing timer with the same key. Null removes the timer.</summary>
+    public void Set(T key, DateTimeOffset? due)
+    {
+        if (_due.TryGetValue(key, out DateTimeOffset before))
+        {
+            if (before == due)
+            {
+                return;
+            }
+
+            _order.Remove((before, key));
+            _due.Remove(key);
+        }
+
+        if (due is { } time)
+        {
+            _due.Add(key, time);
+            _order.Add((time, key));
+        }
+    }
+
+    /// <summary>Sets a timer, unless an earlier timer with the same key exists.</summary>
+    public void SetEarlier(T key, DateTimeOffset due)
+    {
+        if (!_due.TryGetValue(key, out DateTimeOffset before) || due < before)
+        {
+            Set(key, due);
+        }
+    }
+
+    public bool IsSet(T key) => _due.ContainsKey(key);
+
+    /// <summary>Removes a timer if it is set.</summary>
+    public void Cancel(T key) => Set(key, null);
+
+    /// <summary>Removes and returns one timer that is due.</summary>
+    public bool TryTakeDue(DateTimeOffset now, out T key)
+    {
+        if (_order.Count == 0 || _order.Min.Due > now)
+        {
+            key = default!;
+            return false;
+        }
+
+        key = _order.Min.Key;
+        Cancel(key);
+        return true;
+    }
+
+    public void Clear()
+    {
+        _order.Clear();
+        _due.Clear();
+    }
+
+    private sealed class ByDueThenKey : IComparer<(DateTimeOffset Due, T Key)>
+    {
+        // The default order of texts depends on the language of the machine.
+        private readonly IComparer<T> _keys = StringComparer.Ordinal as IComparer<T> ?? Comparer<T>.Default;
+
+        public int Compare((DateTimeOffset Due, T Key) x, (DateTimeOffset Due, T Key) y)
+        {
+            int byDue = x.Due.CompareTo(y.Due);
+            return byDue != 0 ? byDue : _keys.Compare(x.Key, y.Key);
+        }
+    }
+}
+
+/// <summary>Combines the times of several queues.</summary>
+internal static class TimerQueue
+{
+    /// <summary>Returns the earliest time. Ignores null. Returns null if there is no time.</summary>
+    public static DateTimeOffset? Earliest(params ReadOnlySpan<DateTimeOffset?> times)
+    {
+        DateTimeOffset? earliest = null;
+        foreach (DateTimeOffset? time in times)
+        {
+            earliest = earliest is null || time < earliest ? time : earliest;
+        }
+
+        return earliest;
+    }
+}
