@@ -1,13 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
-using Google.Protobuf.Collections;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Manager.ControlApi;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Security;
 using Swarm.Store;
+using static Swarm.Manager.ControlApi.RequestedObjects;
+using ApiTask = Swarm.Api.Objects.Task;
+using SpecRules = Swarm.Specs.SpecRules;
+using SpecValidator = Swarm.Specs.SpecValidator;
 
 namespace Swarm.Manager;
 
@@ -16,7 +20,7 @@ namespace Swarm.Manager;
 /// acknowledged writes of all managers. <c>AuthorizationInterceptor</c> checks the caller before this service. Methods throw
 /// <see cref="Swarm.Core.SwarmException"/>, which the server converts to a gRPC status. Thread-safe.
 /// </summary>
-public sealed partial class ControlService : Control.ControlBase
+public sealed class ControlService : Control.ControlBase
 {
     private readonly StoreWriter _writer;
     private readonly ICertificateIssuer _issuer;
@@ -55,58 +59,387 @@ public sealed partial class ControlService : Control.ControlBase
         _options.Validate();
     }
 
-    private static T RequireFound<T>(T? found, string kind, string id)
-        where T : class, IStoreObject
+    /// <inheritdoc/>
+    public override async Task<GetNodeResponse> GetNode(GetNodeRequest request, ServerCallContext context) =>
+        new() { Node = _managers.WithManagerStatus(Read<Node>(await StateAsync(context), request.NodeId)) };
+
+    /// <inheritdoc/>
+    public override async Task<ListNodesResponse> ListNodes(ListNodesRequest request, ServerCallContext context) =>
+        new() { Nodes = { Limit(ListFilter.Nodes(await StateAsync(context), request.Filters ?? new()).Select(_managers.WithManagerStatus)) } };
+
+    /// <inheritdoc/>
+    public override Task<UpdateNodeResponse> UpdateNode(UpdateNodeRequest request, ServerCallContext context)
     {
-        ControlRules.ObjectExists.Require(found is not null, kind, id);
-        return found!;
+        RequireId<Node>(request.NodeId);
+        SpecValidator.Validate(request.Spec);
+        return WriteAsync(
+            context,
+            tx =>
+            {
+                Node stored = ReadForUpdate<Node>(tx, request.NodeId, request.NodeVersion);
+                NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole, _options.CanChangeManagers, _managers.Members);
+                return Update(tx, stored.WithSpec(request.Spec));
+            },
+            (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) });
     }
 
-    private static T Read<T>(IStoreReader state, string kind, string id)
-        where T : class, IStoreObject
+    /// <inheritdoc/>
+    public override Task<RemoveNodeResponse> RemoveNode(RemoveNodeRequest request, ServerCallContext context) =>
+        RemoveAsync<Node, RemoveNodeResponse>(
+            request.NodeId, context, (tx, node) => NodeCommands.Remove(tx, node, request.Force, _issuer, _managers.Members));
+
+    /// <inheritdoc/>
+    public override async Task<GetTaskResponse> GetTask(GetTaskRequest request, ServerCallContext context) =>
+        new() { Task = Read<ApiTask>(await StateAsync(context), request.TaskId) };
+
+    /// <inheritdoc/>
+    public override async Task<ListTasksResponse> ListTasks(ListTasksRequest request, ServerCallContext context) =>
+        new() { Tasks = { Limit(ListFilter.Tasks(await StateAsync(context), request.Filters ?? new())) } };
+
+    /// <inheritdoc/>
+    public override Task<RemoveTaskResponse> RemoveTask(RemoveTaskRequest request, ServerCallContext context) =>
+        RemoveAsync<ApiTask, RemoveTaskResponse>(request.TaskId, context, static (tx, task) => tx.Remove<ApiTask>(task.Id));
+
+    /// <inheritdoc/>
+    public override async Task<GetServiceResponse> GetService(GetServiceRequest request, ServerCallContext context)
     {
-        ControlRules.ObjectId.Require(id.Length > 0, kind);
-        return RequireFound(state.Get<T>(id), kind, id);
+        Service service = Read<Service>(await StateAsync(context), request.ServiceId);
+        return new GetServiceResponse { Service = request.InsertDefaults ? ServiceDefaults.Fill(service) : service };
     }
 
-    /// <summary>Returns the object for an update. The request must contain the current version of the object.</summary>
-    private static T ReadForUpdate<T>(IStoreReader state, string kind, string id, Api.Objects.Version? version)
-        where T : class, IStoreObject
+    /// <inheritdoc/>
+    public override async Task<ListServicesResponse> ListServices(ListServicesRequest request, ServerCallContext context) =>
+        new() { Services = { Limit(ListFilter.Services(await StateAsync(context), request.Filters ?? new())) } };
+
+    /// <inheritdoc/>
+    public override async Task<ListServiceStatusesResponse> ListServiceStatuses(ListServiceStatusesRequest request, ServerCallContext context)
     {
-        T stored = Read<T>(state, kind, id);
-        ControlRules.ObjectVersion.Require(version is not null, kind);
-        ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == version!.Index);
-        return stored;
+        StoreView state = await StateAsync(context);
+        return new() { Statuses = { Limit(request.Services.Select(id => ServiceStatuses.CountTasks(state, id))) } };
     }
 
-    private static void RequireFreeName<T>(IStoreReader state, string kind, string name)
-        where T : class, IStoreObject => ControlRules.NameFree.Require(state.GetByName<T>(name) is null, kind, name);
-
-    // The response contains the object after its log entry was committed. If a later command in the same entry removed the object, the
-    // response contains the object that this command wrote.
-    private static Func<IStoreReader, TAnswer> RespondWithCommitted<T, TAnswer>(IStoreTransaction tx, string id, Func<T, TAnswer> answer)
-        where T : class, IStoreObject
+    /// <inheritdoc/>
+    public override Task<CreateServiceResponse> CreateService(CreateServiceRequest request, ServerCallContext context)
     {
-        T written = tx.Get<T>(id)!;
-        return state => answer(state.Get<T>(id) ?? written);
+        SpecValidator.Validate(request.Spec);
+        return WriteAsync(
+            context,
+            tx =>
+            {
+                ClusterPorts.Check(tx, _managers.Members, request.Spec, stored: null);
+                return ServiceCommands.Create(tx, request.Spec);
+            },
+            static (Service o) => new CreateServiceResponse { Service = o });
     }
 
-    private Task<T> WriteAsync<T>(
-        string name, ServerCallContext context, Func<IStoreTransaction, Func<IStoreReader, T>> command) =>
+    /// <inheritdoc/>
+    public override Task<UpdateServiceResponse> UpdateService(UpdateServiceRequest request, ServerCallContext context)
+    {
+        RequireId<Service>(request.ServiceId);
+        SpecRules.EnumValue.Require(Enum.IsDefined(request.Rollback), "rollback", request.Rollback);
+        bool rollback = request.Rollback == UpdateServiceRequest.Types.Rollback.Previous;
+        if (!rollback)
+        {
+            SpecValidator.Validate(request.Spec);
+        }
+
+        return WriteAsync(
+            context,
+            tx =>
+            {
+                // SwarmKit checks the name before the version, and clients compare the error.
+                string name = Read<Service>(tx, request.ServiceId).Spec.Annotations.Name;
+                ControlRules.ServiceRename.Require(rollback || request.Spec.Annotations.Name == name);
+                Service stored = ReadForUpdate<Service>(tx, request.ServiceId, request.ServiceVersion);
+                Service updated = rollback ? ServiceCommands.RollBack(tx, stored) : ServiceCommands.Update(tx, stored, request.Spec);
+                ClusterPorts.Check(tx, _managers.Members, updated.Spec, stored.Spec);
+                return Update(tx, updated);
+            },
+            static (Service o) => new UpdateServiceResponse { Service = o });
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>Removes only the service object. The controllers then stop and delete its tasks.</remarks>
+    public override Task<RemoveServiceResponse> RemoveService(RemoveServiceRequest request, ServerCallContext context) =>
+        RemoveAsync<Service, RemoveServiceResponse>(request.ServiceId, context, static (tx, service) => tx.Remove<Service>(service.Id));
+
+    /// <inheritdoc/>
+    public override async Task<GetNetworkResponse> GetNetwork(GetNetworkRequest request, ServerCallContext context)
+    {
+        StoreView state = await StateAsync(context);
+        RequireId<Network>(request.NetworkId + request.Name);
+        return new GetNetworkResponse { Network = ReadNetwork(state, request.NetworkId, request.Name) };
+    }
+
+    /// <inheritdoc/>
+    public override async Task<ListNetworksResponse> ListNetworks(ListNetworksRequest request, ServerCallContext context) =>
+        new() { Networks = { Limit(ListFilter.Networks(await StateAsync(context), request.Filters ?? new())) } };
+
+    /// <inheritdoc/>
+    public override Task<CreateNetworkResponse> CreateNetwork(CreateNetworkRequest request, ServerCallContext context)
+    {
+        SpecValidator.Validate(request.Spec);
+        return WriteAsync(context, tx => NetworkCommands.Create(tx, request.Spec), static (Network o) => new CreateNetworkResponse { Network = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<RemoveNetworkResponse> RemoveNetwork(RemoveNetworkRequest request, ServerCallContext context)
+    {
+        RequireId<Network>(request.NetworkId + request.Name);
+        return SubmitAsync<RemoveNetworkResponse>(nameof(RemoveNetwork), context, tx =>
+        {
+            NetworkCommands.Remove(tx, ReadNetwork(tx, request.NetworkId, request.Name));
+            return static _ => new RemoveNetworkResponse();
+        });
+    }
+
+    /// <inheritdoc/>
+    public override async Task<GetClusterResponse> GetCluster(GetClusterRequest request, ServerCallContext context) =>
+        new() { Cluster = Redaction.Cluster(Read<Cluster>(await StateAsync(context), request.ClusterId)) };
+
+    /// <inheritdoc/>
+    public override async Task<ListClustersResponse> ListClusters(ListClustersRequest request, ServerCallContext context) =>
+        new() { Clusters = { Limit(ListFilter.Clusters(await StateAsync(context), request.Filters ?? new()).Select(Redaction.Cluster)) } };
+
+    /// <inheritdoc/>
+    public override async Task<UpdateClusterResponse> UpdateCluster(UpdateClusterRequest request, ServerCallContext context)
+    {
+        RequireId<Cluster>(request.ClusterId);
+        SpecValidator.Validate(request.Spec);
+        KeyRotation rotation = request.Rotation ?? new KeyRotation();
+
+        // Create the secrets before the transaction. The transaction can run twice and must then use the same secrets.
+        byte[]? worker = rotation.WorkerJoinToken ? _issuer.CreateTokenSecret() : null;
+        byte[]? manager = rotation.ManagerJoinToken ? _issuer.CreateTokenSecret() : null;
+        var unlock = UnlockKey.Create(_issuer);
+        Cluster? known = (await StateAsync(context)).Get<Cluster>(request.ClusterId);
+        RootCA? root = known is not null && known.Meta?.Version?.Index == request.ClusterVersion?.Index
+            ? await _roots.ApplyAsync(known, ClusterCommands.KeepSigningKey(known, request.Spec), context.CancellationToken)
+            : null;
+        return await WriteAsync(
+            context,
+            tx =>
+            {
+                Cluster stored = ReadForUpdate<Cluster>(tx, request.ClusterId, request.ClusterVersion);
+                if (stored.Meta?.Version?.Index != known?.Meta?.Version?.Index)
+                {
+                    throw new SwarmException(SwarmErrorCode.Aborted, "the cluster changed during this request. Try again");
+                }
+
+                Cluster changed = ClusterCommands.Change(stored, request.Spec, root, worker, manager, tx.Now.ToDateTimeOffset());
+                return Update(tx, changed.WithUnlockKeys(ClusterKeys.Change(stored, ClusterKeys.IsLocked(changed), rotation.ManagerUnlockKey, unlock)));
+            },
+            static (Cluster o) => new UpdateClusterResponse { Cluster = Redaction.Cluster(o) });
+    }
+
+    /// <inheritdoc/>
+    public override async Task<GetSecretResponse> GetSecret(GetSecretRequest request, ServerCallContext context) =>
+        new() { Secret = Redaction.Secret(Read<Secret>(await StateAsync(context), request.SecretId)) };
+
+    /// <inheritdoc/>
+    public override async Task<ListSecretsResponse> ListSecrets(ListSecretsRequest request, ServerCallContext context) =>
+        new() { Secrets = { Limit(ListFilter.Secrets(await StateAsync(context), request.Filters ?? new()).Select(Redaction.Secret)) } };
+
+    /// <inheritdoc/>
+    public override Task<CreateSecretResponse> CreateSecret(CreateSecretRequest request, ServerCallContext context)
+    {
+        SpecValidator.Validate(request.Spec);
+        return WriteAsync(
+            context,
+            tx => Create(tx, request.Spec.Annotations.Name, id => new Secret { Id = id, Spec = request.Spec }),
+            static (Secret o) => new CreateSecretResponse { Secret = Redaction.Secret(o) });
+    }
+
+    /// <inheritdoc/>
+    public override Task<UpdateSecretResponse> UpdateSecret(UpdateSecretRequest request, ServerCallContext context)
+    {
+        RequireId<Secret>(request.SecretId);
+        SpecRules.SpecPresent.Require(request.Spec is not null, KindOf<Secret>());
+        return WriteAsync(
+            context,
+            tx => Update(tx, SecretAndConfigCommands.Update(ReadForUpdate<Secret>(tx, request.SecretId, request.SecretVersion), request.Spec!)),
+            static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) });
+    }
+
+    /// <inheritdoc/>
+    public override Task<RemoveSecretResponse> RemoveSecret(RemoveSecretRequest request, ServerCallContext context) =>
+        RemoveAsync<Secret, RemoveSecretResponse>(request.SecretId, context, SecretAndConfigCommands.Remove);
+
+    /// <inheritdoc/>
+    public override async Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context) =>
+        new() { Config = Read<Config>(await StateAsync(context), request.ConfigId) };
+
+    /// <inheritdoc/>
+    public override async Task<ListConfigsResponse> ListConfigs(ListConfigsRequest request, ServerCallContext context) =>
+        new() { Configs = { Limit(ListFilter.Configs(await StateAsync(context), request.Filters ?? new())) } };
+
+    /// <inheritdoc/>
+    public override Task<CreateConfigResponse> CreateConfig(CreateConfigRequest request, ServerCallContext context)
+    {
+        SpecValidator.Validate(request.Spec);
+        return WriteAsync(
+            context,
+            tx => Create(tx, request.Spec.Annotations.Name, id => new Config { Id = id, Spec = request.Spec }),
+            static (Config o) => new CreateConfigResponse { Config = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<UpdateConfigResponse> UpdateConfig(UpdateConfigRequest request, ServerCallContext context)
+    {
+        RequireId<Config>(request.ConfigId);
+        SpecRules.SpecPresent.Require(request.Spec is not null, KindOf<Config>());
+        return WriteAsync(
+            context,
+            tx => Update(tx, SecretAndConfigCommands.Update(ReadForUpdate<Config>(tx, request.ConfigId, request.ConfigVersion), request.Spec!)),
+            static (Config o) => new UpdateConfigResponse { Config = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<RemoveConfigResponse> RemoveConfig(RemoveConfigRequest request, ServerCallContext context) =>
+        RemoveAsync<Config, RemoveConfigResponse>(request.ConfigId, context, SecretAndConfigCommands.Remove);
+
+    /// <inheritdoc/>
+    public override async Task<GetExtensionResponse> GetExtension(GetExtensionRequest request, ServerCallContext context) =>
+        new() { Extension = Read<Extension>(await StateAsync(context), request.ExtensionId) };
+
+    /// <inheritdoc/>
+    public override Task<CreateExtensionResponse> CreateExtension(CreateExtensionRequest request, ServerCallContext context)
+    {
+        SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
+        return WriteAsync(
+            context,
+            tx => Create(
+                tx, request.Annotations.Name, id => new Extension { Id = id, Annotations = request.Annotations, Description = request.Description }),
+            static (Extension o) => new CreateExtensionResponse { Extension = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<RemoveExtensionResponse> RemoveExtension(RemoveExtensionRequest request, ServerCallContext context) =>
+        RemoveAsync<Extension, RemoveExtensionResponse>(request.ExtensionId, context, ResourceCommands.Remove);
+
+    /// <inheritdoc/>
+    public override async Task<GetResourceResponse> GetResource(GetResourceRequest request, ServerCallContext context) =>
+        new() { Resource = Read<Resource>(await StateAsync(context), request.ResourceId) };
+
+    /// <inheritdoc/>
+    public override async Task<ListResourcesResponse> ListResources(ListResourcesRequest request, ServerCallContext context) =>
+        new() { Resources = { Limit(ListFilter.Resources(await StateAsync(context), request.Filters ?? new())) } };
+
+    /// <inheritdoc/>
+    public override Task<CreateResourceResponse> CreateResource(CreateResourceRequest request, ServerCallContext context)
+    {
+        SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
+        ResourceCommands.RequireFreeKind(request.Kind);
+        return WriteAsync(
+            context,
+            tx =>
+            {
+                ControlRules.ResourceKind.Require(tx.GetByName<Extension>(request.Kind) is not null, request.Kind);
+                return Create(tx, request.Annotations.Name, id =>
+                    new Resource { Id = id, Annotations = request.Annotations, Kind = request.Kind, Payload = request.Payload });
+            },
+            static (Resource o) => new CreateResourceResponse { Resource = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<UpdateResourceResponse> UpdateResource(UpdateResourceRequest request, ServerCallContext context)
+    {
+        RequireId<Resource>(request.ResourceId);
+        return WriteAsync(
+            context,
+            tx => Update(tx, ResourceCommands.Update(ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)),
+            static (Resource o) => new UpdateResourceResponse { Resource = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<RemoveResourceResponse> RemoveResource(RemoveResourceRequest request, ServerCallContext context) =>
+        RemoveAsync<Resource, RemoveResourceResponse>(request.ResourceId, context, ResourceCommands.Remove);
+
+    /// <inheritdoc/>
+    public override async Task<GetVolumeResponse> GetVolume(GetVolumeRequest request, ServerCallContext context) =>
+        new() { Volume = Read<Volume>(await StateAsync(context), request.VolumeId) };
+
+    /// <inheritdoc/>
+    public override async Task<ListVolumesResponse> ListVolumes(ListVolumesRequest request, ServerCallContext context) =>
+        new() { Volumes = { Limit(ListFilter.Volumes(await StateAsync(context), request.Filters ?? new())) } };
+
+    /// <inheritdoc/>
+    public override Task<CreateVolumeResponse> CreateVolume(CreateVolumeRequest request, ServerCallContext context)
+    {
+        SpecValidator.Validate(request.Spec);
+        return WriteAsync(context, tx => VolumeCommands.Create(tx, request.Spec), static (Volume o) => new CreateVolumeResponse { Volume = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<UpdateVolumeResponse> UpdateVolume(UpdateVolumeRequest request, ServerCallContext context)
+    {
+        RequireId<Volume>(request.VolumeId);
+        SpecRules.SpecPresent.Require(request.Spec is not null, KindOf<Volume>());
+        return WriteAsync(
+            context,
+            tx => Update(tx, VolumeCommands.Update(ReadForUpdate<Volume>(tx, request.VolumeId, request.VolumeVersion), request.Spec!)),
+            static (Volume o) => new UpdateVolumeResponse { Volume = o });
+    }
+
+    /// <inheritdoc/>
+    public override Task<RemoveVolumeResponse> RemoveVolume(RemoveVolumeRequest request, ServerCallContext context) =>
+        RemoveAsync<Volume, RemoveVolumeResponse>(request.VolumeId, context, (tx, volume) => VolumeCommands.Remove(tx, volume, request.Force));
+
+    private static string Create<T>(IStoreTransaction tx, string name, Func<string, T> create)
+        where T : class, IStoreObject
+    {
+        RequireFreeName<T>(tx, name);
+        string id = tx.Ids.NewId();
+        tx.Create(create(id));
+        return id;
+    }
+
+    private static string Update<T>(IStoreTransaction tx, T changed)
+        where T : class, IStoreObject
+    {
+        tx.Update(changed);
+        return changed.Id;
+    }
+
+    // The write returns the id of its object. The response contains this object after its log entry was committed. If a later command in
+    // the same entry removed the object, the response contains the object that this command wrote.
+    private Task<TResponse> WriteAsync<T, TResponse>(
+        ServerCallContext context, Func<IStoreTransaction, string> write, Func<T, TResponse> respond, [CallerMemberName] string name = "")
+        where T : class, IStoreObject => SubmitAsync<TResponse>(name, context, tx =>
+        {
+            T written = tx.Get<T>(write(tx))!;
+            return state => respond(state.Get<T>(written.Id) ?? written);
+        });
+
+    private Task<TResponse> RemoveAsync<T, TResponse>(
+        string id, ServerCallContext context, Action<IStoreTransaction, T> remove, [CallerMemberName] string name = "")
+        where T : class, IStoreObject
+        where TResponse : new()
+    {
+        RequireId<T>(id);
+        return SubmitAsync<TResponse>(name, context, tx =>
+        {
+            remove(tx, Read<T>(tx, id));
+            return static _ => new TResponse();
+        });
+    }
+
+    private Task<T> SubmitAsync<T>(string name, ServerCallContext context, Func<IStoreTransaction, Func<IStoreReader, T>> command) =>
         _writer.SubmitAsync(name, command, context.CancellationToken);
 
-    /// <summary>
-    /// Returns the state for a read. It includes all writes that were acknowledged before the request, except if there is no leader and the
-    /// caller accepts an earlier state.
-    /// </summary>
     private Task<StoreView> StateAsync(ServerCallContext context) => _state.ReadAsync(context);
 
-    private T RequireSize<T, TItem>(T response, Func<T, RepeatedField<TItem>> items)
-        where TItem : IMessage
+    // Throws after the last item if the response is too large. CalculateSize would return a wrong number for more than 2 GiB.
+    private IEnumerable<T> Limit<T>(IEnumerable<T> items)
+        where T : IMessage
     {
-        // CalculateSize would return a wrong number for a response of more than 2 GiB.
-        long size = items(response).Sum(static item => 1L + CodedOutputStream.ComputeMessageSize(item));
+        long size = 0;
+        foreach (T item in items)
+        {
+            size += 1L + CodedOutputStream.ComputeMessageSize(item);
+            yield return item;
+        }
+
         ControlRules.AnswerSize.Require(size <= _options.MaxResponseBytes, size, _options.MaxResponseBytes);
-        return response;
     }
 }

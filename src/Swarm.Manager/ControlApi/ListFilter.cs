@@ -1,63 +1,104 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.Collections;
 using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
 using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.ControlApi;
 
-/// <summary>
-/// Filters for the List calls of all object kinds. An object must match all filters, and at least one value of each filter.
-/// </summary>
+/// <summary>Selects the objects of the List calls. An object must match all filters, and at least one value of each filter.</summary>
 internal static class ListFilter
 {
-    /// <summary>Returns the objects whose id starts with one of the prefixes, without duplicates.</summary>
-    /// <typeparam name="T">The kind of object.</typeparam>
-    /// <param name="state">The state.</param>
-    /// <param name="idPrefixes">The prefixes. Empty selects all objects.</param>
-    /// <returns>The objects.</returns>
-    public static IEnumerable<T> ByIdPrefixes<T>(IStoreReader state, RepeatedField<string>? idPrefixes)
-        where T : class, IStoreObject => idPrefixes switch
+    public static IEnumerable<Cluster> Clusters(IStoreReader state, ListClustersRequest.Types.Filters f) =>
+        ByIdPrefixes<Cluster>(state, f.IdPrefixes).Where(o => HasAnnotations(o.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels));
+
+    public static IEnumerable<Config> Configs(IStoreReader state, ListConfigsRequest.Types.Filters f) =>
+        ByIdPrefixes<Config>(state, f.IdPrefixes).Where(o => HasAnnotations(o.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels));
+
+    public static IEnumerable<Secret> Secrets(IStoreReader state, ListSecretsRequest.Types.Filters f) =>
+        ByIdPrefixes<Secret>(state, f.IdPrefixes).Where(o => HasAnnotations(o.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels));
+
+    public static IEnumerable<Network> Networks(IStoreReader state, ListNetworksRequest.Types.Filters f) =>
+        ByIdPrefixes<Network>(state, f.IdPrefixes).Where(o => HasAnnotations(o.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels));
+
+    public static IEnumerable<Node> Nodes(IStoreReader state, ListNodesRequest.Types.Filters f) =>
+        ByIdPrefixes<Node>(state, f.IdPrefixes).Where(n =>
+            Is(n.Description?.Hostname ?? "", f.Names)
+            && StartsWith(n.Description?.Hostname ?? "", f.NamePrefixes)
+            && HasLabels(n.Description?.Engine?.Labels, f.Labels)
+            && HasLabels(n.Spec?.Annotations?.Labels, f.NodeLabels)
+            && Is(n.Spec?.Membership ?? NodeSpec.Types.Membership.Pending, f.Memberships)
+            && Is(n.Role, f.Roles));
+
+    public static IEnumerable<Service> Services(IStoreReader state, ListServicesRequest.Types.Filters f) =>
+        ByIdPrefixes<Service>(state, f.IdPrefixes).Where(s =>
+            HasAnnotations(s.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels) && Is(RuntimeNames.GetFilterName(s.Spec?.Task), f.Runtimes));
+
+    public static IEnumerable<ApiTask> Tasks(IStoreReader state, ListTasksRequest.Types.Filters f) =>
+        TaskCandidates(state, f).Where(t =>
+            Is(TaskNaming.Name(t), f.Names)
+            && StartsWith(TaskNaming.Name(t), f.NamePrefixes)
+            && StartsWith(t.Id, f.IdPrefixes)
+            && HasLabels(t.ServiceAnnotations?.Labels, f.Labels)
+            && Is(t.ServiceId, f.ServiceIds)
+            && Is(t.NodeId, f.NodeIds)
+            && Is(t.DesiredState, f.DesiredStates)
+            && Is(RuntimeNames.GetFilterName(t.Spec), f.Runtimes)
+            && (!f.UpToDate || IsUpToDate(state, t)));
+
+    public static IEnumerable<Volume> Volumes(IStoreReader state, ListVolumesRequest.Types.Filters f) =>
+        ByIdPrefixes<Volume>(state, f.IdPrefixes).Where(v =>
+            HasAnnotations(v.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels)
+            && Is(v.Spec?.Group ?? "", f.Groups)
+            && Is(v.Spec?.Driver?.Name ?? "", f.Drivers));
+
+    public static IEnumerable<Resource> Resources(IStoreReader state, ListResourcesRequest.Types.Filters f) =>
+        (f.Kind.Length > 0 ? InOrder(state.ResourcesByKind(f.Kind)) : ByIdPrefixes<Resource>(state, f.IdPrefixes))
+            .Where(r => StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels));
+
+    // Returns the smallest set of tasks that an index can provide. The caller applies the other filters.
+    private static IEnumerable<ApiTask> TaskCandidates(IStoreReader state, ListTasksRequest.Types.Filters filters)
+    {
+        if (filters.ServiceIds.Count > 0)
         {
-            null or { Count: 0 } => state.All<T>(),
-            { Count: 1 } => state.ByIdPrefix<T>(idPrefixes[0]),
+            return InOrder(filters.ServiceIds.SelectMany(state.TasksByService));
+        }
+
+        return filters.NodeIds.Count > 0
+            ? InOrder(filters.NodeIds.SelectMany(state.TasksByNode))
+            : ByIdPrefixes<ApiTask>(state, filters.IdPrefixes);
+    }
+
+    private static bool IsUpToDate(IStoreReader state, ApiTask task) =>
+        state.Get<Service>(task.ServiceId) is { } service
+        && TaskFreshness.IsUpToDate(task, service, task.NodeId.Length > 0 ? state.Get<Node>(task.NodeId) : null);
+
+    // Without prefixes, returns all objects.
+    private static IEnumerable<T> ByIdPrefixes<T>(IStoreReader state, RepeatedField<string> idPrefixes)
+        where T : class, IStoreObject => idPrefixes.Count switch
+        {
+            0 => state.All<T>(),
+            1 => state.ByIdPrefix<T>(idPrefixes[0]),
             _ => InOrder(idPrefixes.SelectMany(state.ByIdPrefix<T>)),
         };
 
-    /// <summary>Removes duplicates and orders the objects by id.</summary>
-    /// <typeparam name="T">The kind of object.</typeparam>
-    /// <param name="objects">The objects, in any order.</param>
-    /// <returns>The objects.</returns>
-    public static IEnumerable<T> InOrder<T>(IEnumerable<T> objects)
+    private static IEnumerable<T> InOrder<T>(IEnumerable<T> objects)
         where T : class, IStoreObject => objects.DistinctBy(static o => o.Id).OrderBy(static o => o.Id, StringComparer.Ordinal);
 
-    /// <summary>Checks whether a value is one of the requested values.</summary>
-    /// <typeparam name="T">The type of the value.</typeparam>
-    /// <param name="value">The value.</param>
-    /// <param name="desired">The requested values. Empty allows any value.</param>
-    /// <returns>True if the value matches.</returns>
-    public static bool Is<T>(T value, RepeatedField<T> desired) => desired.Count == 0 || desired.Contains(value);
+    // An empty filter allows any value.
+    private static bool Is<T>(T value, RepeatedField<T> desired) => desired.Count == 0 || desired.Contains(value);
 
-    /// <summary>Checks whether a text starts with one of the requested prefixes.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="prefixes">The requested prefixes. Empty allows any text.</param>
-    /// <returns>True if the text matches.</returns>
-    public static bool StartsWith(string text, RepeatedField<string> prefixes) =>
+    private static bool StartsWith(string text, RepeatedField<string> prefixes) =>
         prefixes.Count == 0 || prefixes.Any(p => text.StartsWith(p, StringComparison.Ordinal));
 
-    /// <summary>Checks whether labels contain all requested labels. An empty requested value matches any value of that label.</summary>
-    /// <param name="labels">The labels, or null.</param>
-    /// <param name="desired">The requested labels.</param>
-    /// <returns>True if the labels match.</returns>
-    public static bool HasLabels(MapField<string, string>? labels, MapField<string, string> desired) =>
+    // An empty requested value matches any value of that label.
+    private static bool HasLabels(MapField<string, string>? labels, MapField<string, string> desired) =>
         desired.All(w => labels is not null && labels.TryGetValue(w.Key, out string? value) && (w.Value.Length == 0 || w.Value == value));
 
-    /// <summary>Checks whether annotations match the name, name prefix and label filters.</summary>
-    /// <param name="annotations">The annotations, or null.</param>
-    /// <param name="names">The requested names.</param>
-    /// <param name="prefixes">The requested name prefixes.</param>
-    /// <param name="labels">The requested labels.</param>
-    /// <returns>True if the annotations match.</returns>
-    public static bool Annotations(
+    private static bool HasAnnotations(
         Annotations? annotations, RepeatedField<string> names, RepeatedField<string> prefixes, MapField<string, string> labels)
     {
         string name = annotations?.Name ?? "";

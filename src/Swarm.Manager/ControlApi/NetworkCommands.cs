@@ -3,7 +3,6 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Orchestration;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -21,8 +20,7 @@ internal static class NetworkCommands
     /// <returns>The id of the new network.</returns>
     public static string Create(IStoreTransaction tx, NetworkSpec spec)
     {
-        string name = spec.Annotations.Name;
-        ControlRules.NameFree.Require(tx.GetByName<Network>(name) is null, "network", name);
+        RequestedObjects.RequireFreeName<Network>(tx, spec.Annotations.Name);
         if (spec.Ingress && NetworkUse.FindIngress(tx) is { } ingress)
         {
             throw ControlRules.NetworkIngressPresent.Rejection(ingress.Id);

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Orchestration;
 using Swarm.Store;
 using Version = Swarm.Api.Objects.Version;
@@ -19,8 +18,7 @@ internal static class ServiceCommands
     /// <returns>The id of the new service.</returns>
     public static string Create(IStoreTransaction tx, ServiceSpec spec)
     {
-        ControlRules.NameFree.Require(
-            tx.GetByName<Service>(spec.Annotations.Name) is null, "service", spec.Annotations.Name);
+        RequestedObjects.RequireFreeName<Service>(tx, spec.Annotations.Name);
         ServiceSpec resolved = ServiceReferences.Check(tx, spec, serviceId: "");
         string id = tx.Ids.NewId();
         var service = new Service { Id = id, Spec = resolved, SpecVersion = new Version { Index = tx.EntryIndex } };

@@ -3,7 +3,6 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Orchestration;
 using Swarm.Store;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;

@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Manager.ControlApi;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -13,8 +12,6 @@ namespace Swarm.Manager;
 /// </summary>
 public sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
 {
-    private const string Kind = "service";
-
     private readonly StoreWriter _writer;
     private readonly ManagerStatusList _managers;
 
@@ -33,14 +30,13 @@ public sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
     {
         ArgumentNullException.ThrowIfNull(request);
         ArgumentNullException.ThrowIfNull(context);
-        ControlRules.ObjectId.Require(request.ServiceId.Length > 0, Kind);
+        RequestedObjects.RequireId<Service>(request.ServiceId);
         return _writer.SubmitAsync<RollBackToRevisionResponse>(
             "RollBackToRevision",
             tx =>
             {
-                Service? stored = tx.Get<Service>(request.ServiceId);
-                ControlRules.ObjectExists.Require(stored is not null, Kind, request.ServiceId);
-                ControlRules.ObjectSequence.Require(stored!.Meta?.Version?.Index == request.ServiceVersion);
+                Service stored = RequestedObjects.Read<Service>(tx, request.ServiceId);
+                ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == request.ServiceVersion);
                 if (ServiceCommands.RollBack(tx, stored, request.Revision) is { } updated)
                 {
                     ClusterPorts.Check(tx, _managers.Members, updated.Spec, stored.Spec);

@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using Swarm.Security;
 using Swarm.Specs;
 

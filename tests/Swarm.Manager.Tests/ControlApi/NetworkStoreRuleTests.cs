@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using TaskStatus = Swarm.Api.Objects.TaskStatus;

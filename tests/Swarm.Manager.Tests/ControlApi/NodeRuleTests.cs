@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.ControlApi;

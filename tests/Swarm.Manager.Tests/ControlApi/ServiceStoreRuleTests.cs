@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using SpecRule = Swarm.Specs.SpecRule;
 
 namespace Swarm.Manager.Tests.ControlApi;

@@ -2,7 +2,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using Swarm.Specs;
 
 namespace Swarm.Manager.Tests.ControlApi;

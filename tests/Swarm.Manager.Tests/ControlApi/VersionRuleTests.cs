@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using Swarm.Orchestration;
 using Swarm.Specs;
 using Service = Swarm.Api.Objects.Service;

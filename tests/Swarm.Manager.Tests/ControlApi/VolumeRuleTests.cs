@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Manager.ControlApi.Validation;
+using Swarm.Manager.ControlApi;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using SpecRules = Swarm.Specs.SpecRules;
 using SpecValidator = Swarm.Specs.SpecValidator;

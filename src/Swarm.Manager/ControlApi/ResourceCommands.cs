@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Store;
+
+namespace Swarm.Manager.ControlApi;
+
+/// <summary>Changes extensions, which are resource kinds that users define, and their resources.</summary>
+internal static class ResourceCommands
+{
+    public static void Remove(IStoreTransaction tx, Extension stored)
+    {
+        ControlRules.ExtensionInUse.Require(!tx.ResourcesByKind(stored.Annotations.Name).Any(), stored.Annotations.Name);
+        tx.Remove<Extension>(stored.Id);
+    }
+
+    public static Resource Update(Resource stored, UpdateResourceRequest request)
+    {
+        RequireFreeKind(stored.Kind);
+        ControlRules.ResourceRename.Require(request.Annotations is null || request.Annotations.Name == stored.Annotations.Name);
+        Resource updated = stored.WithAnnotations(request.Annotations ?? stored.Annotations);
+        updated.Payload = request.Payload ?? stored.Payload;
+        return updated;
+    }
+
+    public static void Remove(IStoreTransaction tx, Resource stored)
+    {
+        RequireFreeKind(stored.Kind);
+        tx.Remove<Resource>(stored.Id);
+    }
+
+    // Without its record, a client could not be revoked. With a changed lease, two nodes could do the same work.
+    public static void RequireFreeKind(string kind) => ControlRules.ResourceReserved.Require(!ReservedKinds.Contains(kind), kind);
+}

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+
+namespace Swarm.Manager.ControlApi;
+
+/// <summary>Changes and removes secrets and configs on request. Each method runs in one transaction.</summary>
+internal static class SecretAndConfigCommands
+{
+    public static Secret Update(Secret stored, SecretSpec desired)
+    {
+        SecretSpec spec = stored.Spec;
+        bool isSame = IsSame(spec.Data, desired.Data) && Equals(desired.Templating, spec.Templating) && Equals(desired.Driver, spec.Driver);
+        return stored.WithSpec(spec.WithAnnotations(ChangeLabels(spec.Annotations, desired.Annotations, isSame)));
+    }
+
+    public static Config Update(Config stored, ConfigSpec desired)
+    {
+        ConfigSpec spec = stored.Spec;
+        bool isSame = IsSame(spec.Data, desired.Data) && Equals(desired.Templating, spec.Templating);
+        return stored.WithSpec(spec.WithAnnotations(ChangeLabels(spec.Annotations, desired.Annotations, isSame)));
+    }
+
+    public static void Remove(IStoreTransaction tx, Secret stored)
+    {
+        RequireUnused(tx.ServicesBySecret(stored.Id), "secret", stored.Spec?.Annotations?.Name ?? "");
+
+        // Without its secrets, a volume can no longer be attached to a node, and its data would be lost.
+        Volume? volume = tx.All<Volume>().FirstOrDefault(v => v.Spec?.Secrets.Any(s => s.Secret == stored.Id) == true);
+        ControlRules.DataInUse.Require(volume is null, "secret", stored.Spec?.Annotations?.Name, "volume", volume?.Spec?.Annotations?.Name);
+        tx.Remove<Secret>(stored.Id);
+    }
+
+    public static void Remove(IStoreTransaction tx, Config stored)
+    {
+        RequireUnused(tx.ServicesByConfig(stored.Id), "config", stored.Spec?.Annotations?.Name ?? "");
+        tx.Remove<Config>(stored.Id);
+    }
+
+    // Responses do not contain the data of secrets. So a client that changes the received spec sends it back without the data.
+    private static bool IsSame(ByteString stored, ByteString desired) => desired.IsEmpty || desired.Equals(stored);
+
+    private static Annotations ChangeLabels(Annotations stored, Annotations? desired, bool isContentSame)
+    {
+        ControlRules.DataFixed.Require(isContentSame && desired?.Name == stored.Name);
+
+        // Services that follow the latest version find it by these labels.
+        ControlRules.DataVersionFixed.Require(
+            DataVersion.IsValid(desired!) && DataVersion.Of(desired!).Number == DataVersion.Of(stored).Number,
+            DataVersion.NameLabel,
+            DataVersion.NumberLabel);
+        return stored.WithLabels(desired!.Labels);
+    }
+
+    private static void RequireUnused(IEnumerable<Service> users, string kind, string name)
+    {
+        string[] names = [.. users.Select(static s => s.Spec?.Annotations?.Name ?? s.Id).Distinct().Order(StringComparer.Ordinal)];
+        ControlRules.DataInUse.Require(
+            names.Length == 0, kind, name, names.Length == 1 ? "service" : "services", string.Join(", ", names));
+    }
+}
