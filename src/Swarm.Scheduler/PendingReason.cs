@@ -67,11 +67,10 @@ public static class PendingReason
         return end < 0 ? reasons : reasons[..end];
     }
 
-    /// <summary>
-    /// Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>. For a plugin of the
-    /// host program, it is the name of the plugin.
-    /// </summary>
-    internal static string ToLabelValue(FailureCount count) => count.Reason switch
+    /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
+    /// <param name="reason">The reason.</param>
+    /// <returns>The value. Null for a plugin of the host program: then the label contains the name of the plugin.</returns>
+    public static string? ToLabelValue(PlacementReason reason) => reason switch
     {
         PlacementReason.NodeNotReady => "node-not-ready",
         PlacementReason.NodeNotDescribed => "node-not-described",
@@ -83,6 +82,6 @@ public static class PendingReason
         PlacementReason.MaxReplicasReached => "max-replicas-reached",
         PlacementReason.NetworkNotReachable => "network-not-reachable",
         PlacementReason.VolumeNotAvailable => "volume-not-available",
-        _ => count.Plugin,
+        _ => null,
     };
 }

@@ -16,7 +16,7 @@ public sealed class PlacementFailure
         Code = counts.Count == 0
             ? PendingReason.NoNodes
             : string.Join(',', counts.Select(static c => string.Create(
-                CultureInfo.InvariantCulture, $"{PendingReason.ToLabelValue(c)}={c.Nodes}")));
+                CultureInfo.InvariantCulture, $"{PendingReason.ToLabelValue(c.Reason) ?? c.Plugin}={c.Nodes}")));
     }
 
     /// <summary>Gets the reasons. The reason with the most nodes is first. Empty if the cluster has no nodes.</summary>

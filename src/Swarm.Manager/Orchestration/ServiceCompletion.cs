@@ -82,5 +82,5 @@ public static class ServiceCompletion
     private static bool IsFinished(Service service, SlotTasks slot, IStoreReader state) =>
         slot.Newest is { } newest
         && !RestartSupervisor.ShouldRestart(newest, slot)
-        && !TaskDirtiness.IsDirty(newest, service, newest.NodeId.Length > 0 ? state.Get<Node>(newest.NodeId) : null);
+        && !TaskFreshness.IsDirty(newest, service, newest.NodeId.Length > 0 ? state.Get<Node>(newest.NodeId) : null);
 }

@@ -36,7 +36,7 @@ public abstract class ServiceOrchestrator : IController
     // The services with tasks that wait until another service is ready.
     private readonly SortedSet<string> _held = new(StringComparer.Ordinal);
     private readonly ReplacementFit _fit;
-    private readonly Func<IStoreReader, string, SlotKey, SlotTasks> _readSlot;
+    private readonly UpdateSupervisor _updates;
     private DateTimeOffset? _timer;
     private int _checks;
 
@@ -45,7 +45,7 @@ public abstract class ServiceOrchestrator : IController
         Options = options ?? new OrchestrationOptions();
         Options.Validate();
         _fit = new ReplacementFit(Options.Placement);
-        _readSlot = ReadSlot;
+        _updates = new UpdateSupervisor(Options, _fit, ReadSlot);
     }
 
     /// <inheritdoc/>
@@ -241,8 +241,7 @@ public abstract class ServiceOrchestrator : IController
                 return true;
             }
 
-            Action<IStoreTransaction>? next = UpdateSupervisor.Next(
-                entry, _readSlot, _fit, context.Head, context.Now, out DateTimeOffset? due);
+            (Action<IStoreTransaction>? next, DateTimeOffset? due) = _updates.Next(entry, context.Head, context.Now);
             _due.Set(new SlotAddress(entry.Service.Id, default), due);
             if (next is null)
             {
@@ -347,7 +346,7 @@ public abstract class ServiceOrchestrator : IController
         }
 
         ApiTask? main = MayUpdate(entry, key, context.Head) ? step.Main : null;
-        DateTimeOffset? due = UpdateSupervisor.CheckSlot(entry, key, slot, main, context.Head, context.Now, Options);
+        DateTimeOffset? due = _updates.CheckSlot(entry, key, slot, main, context.Head, context.Now);
         entry.Set(key, step.Info, slot.All.Length > 0);
         _due.Set(new SlotAddress(entry.Service.Id, key), due is null || step.Due < due ? step.Due ?? due : due);
         entry.SlotsToCheck.Remove(key);

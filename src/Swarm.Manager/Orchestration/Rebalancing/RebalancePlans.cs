@@ -118,7 +118,7 @@ public static class RebalancePlans
     internal static bool CanMove(ApiTask task, Service service, IStoreReader state) =>
         task.DesiredState == TaskState.Running
         && task.ObservedState() == TaskState.Running
-        && !TaskDirtiness.IsDirty(task, service, state.Get<Node>(task.NodeId));
+        && !TaskFreshness.IsDirty(task, service, state.Get<Node>(task.NodeId));
 
     // A new task does not find the files on another node, or it waits for a cluster volume that the old task uses. Volumes without a name
     // contain only temporary files.

@@ -33,7 +33,7 @@ internal static class SlotMove
         foreach (ApiTask task in slot.Runnable)
         {
             if (RebalanceLabels.GetReplaced(task) != main.Id || task.ObservedState().IsTerminal() || SlotPlanner.MustLeave(task, head)
-                || TaskDirtiness.IsDirty(task, service, head.Get<Node>(task.NodeId)))
+                || TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId)))
             {
                 continue;
             }

@@ -143,7 +143,7 @@ internal static class SlotPlanner
         int Rank(ApiTask task)
         {
             Node? node = task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
-            return (TaskDirtiness.IsDirty(task, service, node) ? 0 : 2) + (task.ObservedState() == TaskState.Running ? 1 : 0);
+            return (TaskFreshness.IsDirty(task, service, node) ? 0 : 2) + (task.ObservedState() == TaskState.Running ? 1 : 0);
         }
     }
 

@@ -77,7 +77,7 @@ internal static class StartGate
         HashSet<SlotKey> completed =
         [
             .. tasks.Where(t => t.ObservedState() == TaskState.Complete && (mustComplete || UpdateSupervisor.CompletedAsExpected(t))
-                    && !TaskDirtiness.IsDirty(t, service, state.Get<Node>(t.NodeId)))
+                    && !TaskFreshness.IsDirty(t, service, state.Get<Node>(t.NodeId)))
                 .Select(t => SlotKey.Of(t, service)),
         ];
         return mustComplete

@@ -5,6 +5,7 @@ using Swarm.Core;
 using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Slots;
 using Swarm.Scheduler;
+using static Swarm.Scheduler.PlacementReason;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Updates;
@@ -17,11 +18,12 @@ namespace Swarm.Orchestration.Updates;
 internal static class Handover
 {
     // If a new task waits only for these reasons, it does not help to stop the old task.
-    private static readonly HashSet<string> _independentReasons = new(StringComparer.Ordinal)
-    {
-        PendingReason.NoNodes, "node-not-ready", "node-not-described", "missing-plugin", "constraint-not-met", "unsupported-platform",
-        "network-not-reachable",
-    };
+    private static readonly HashSet<string?> _independentReasons =
+    [
+        PendingReason.NoNodes,
+        .. new[] { NodeNotReady, NodeNotDescribed, MissingPlugin, ConstraintNotMet, UnsupportedPlatform, NetworkNotReachable }
+            .Select(PendingReason.ToLabelValue),
+    ];
 
     /// <summary>
     /// Finds the task that can run until its replacement is ready. Null if the slot has none, or if a replacement already failed.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Updates;
+using Swarm.Core;
+using Swarm.Orchestration.Slots;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
@@ -9,6 +10,9 @@ namespace Swarm.Orchestration;
 /// <summary>Checks whether tasks match the spec of their service. Thread-safe.</summary>
 public static class TaskFreshness
 {
+    private static readonly EndpointSpec NoEndpoint = new();
+    private static readonly Placement NoPlacement = new();
+
     /// <summary>Gets whether an update would keep the task.</summary>
     /// <remarks>
     /// A task is up to date if it has the current spec, or an older spec that requests the same work. So a service that was only scaled
@@ -22,6 +26,49 @@ public static class TaskFreshness
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(service);
-        return !TaskDirtiness.IsDirty(task, service, node);
+        return !IsDirty(task, service, node);
     }
+
+    /// <summary>
+    /// Whether a task must be replaced to match its service. A task is not replaced if the spec versions are equal, or if the task spec and
+    /// the endpoint spec are equal. A missing value is equal to its default. It is also not replaced if only the placement changed and its node
+    /// is still suitable.
+    /// </summary>
+    internal static bool IsDirty(ApiTask task, Service service, Node? node)
+    {
+        if (task.SpecVersion is { } version && version.Equals(service.SpecVersion))
+        {
+            return false;
+        }
+
+        if (!(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint))
+        {
+            return true;
+        }
+
+        TaskSpec? current = task.Spec, desired = service.Spec?.Task;
+        if (ReferenceEquals(current, desired) || Equals(current, desired))
+        {
+            return false;
+        }
+
+        // A new image is the most frequent change, and needs no copies of the specs.
+        if (current is null || desired is null || current.Container?.Image != desired.Container?.Image)
+        {
+            return true;
+        }
+
+        // The pull options no longer matter after the image was pulled.
+        if (task.ObservedState() is >= TaskState.Ready and <= TaskState.Complete)
+        {
+            current = WithoutPullOptions(current);
+            desired = WithoutPullOptions(desired);
+        }
+
+        return !SpecForm.HasSameWork(current, desired)
+            || (!(current.Placement ?? NoPlacement).Equals(desired.Placement ?? NoPlacement) && (node is null || !NodeFit.Allows(desired, node)));
+    }
+
+    private static TaskSpec WithoutPullOptions(TaskSpec spec) =>
+        spec.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));
 }

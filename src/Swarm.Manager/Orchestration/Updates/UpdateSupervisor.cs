@@ -17,7 +17,10 @@ namespace Swarm.Orchestration.Updates;
 /// <remarks>
 /// The progress follows from the tasks and the update status. Only the time when a task was first observed as running is kept in memory.
 /// </remarks>
-internal static class UpdateSupervisor
+/// <param name="options">The timeouts.</param>
+/// <param name="fit">Checks whether new tasks would get a node.</param>
+/// <param name="readSlot">Reads the tasks of a slot of a service.</param>
+internal sealed class UpdateSupervisor(OrchestrationOptions options, ReplacementFit fit, Func<IStoreReader, string, SlotKey, SlotTasks> readSlot)
 {
     // How often an update that tolerates failures checks again whether a node is suitable for a slot.
     private static readonly TimeSpan NoNodeRetryInterval = TimeSpan.FromMinutes(1);
@@ -32,82 +35,51 @@ internal static class UpdateSupervisor
     /// <param name="main">The main task. Null if there is none, or if an update must not replace it.</param>
     /// <param name="head">The current state.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="options">The timeouts.</param>
     /// <returns>The time to check the slot again. Null means after the next change.</returns>
-    public static DateTimeOffset? CheckSlot(
-        ServiceEntry entry,
-        SlotKey key,
-        SlotTasks slot,
-        ApiTask? main,
-        IStoreReader head,
-        DateTimeOffset now,
-        OrchestrationOptions options)
+    public DateTimeOffset? CheckSlot(ServiceEntry entry, SlotKey key, SlotTasks slot, ApiTask? main, IStoreReader head, DateTimeOffset now)
     {
         UpdateProgress progress = entry.Update;
-        progress.SetDirty(key, main is not null && TaskDirtiness.IsDirty(main, entry.Service, NodeOf(main, head)));
+        progress.SetDirty(key, main is not null && TaskFreshness.IsDirty(main, entry.Service, NodeOf(main, head)));
         progress.InFlight.Remove(key);
-        return UpdateRules.IsActive(entry.Service) ? CheckNewTasks(entry, key, slot, now, options) : null;
+        return UpdateRules.IsActive(entry.Service) ? CheckNewTasks(entry, key, slot, now) : null;
     }
 
-    /// <summary>Gets the next write of the update.</summary>
-    /// <param name="entry">The service. All its marked slots must be checked before.</param>
-    /// <param name="readSlot">Reads the tasks of a slot of a service.</param>
-    /// <param name="fit">Checks whether new tasks would get a node.</param>
-    /// <param name="head">The current state.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="due">The time to call this method again, even if nothing changed. Null means never.</param>
-    /// <returns>The write. Null if there is nothing to write now.</returns>
-    public static Action<IStoreTransaction>? Next(
-        ServiceEntry entry,
-        Func<IStoreReader, string, SlotKey, SlotTasks> readSlot,
-        ReplacementFit fit,
-        IStoreReader head,
-        DateTimeOffset now,
-        out DateTimeOffset? due)
+    /// <summary>Decides the next step of an update. All marked slots of the service must be checked before.</summary>
+    public Step Next(ServiceEntry entry, IStoreReader head, DateTimeOffset now)
     {
-        due = null;
-        Service service = entry.Service;
-        UpdateProgress progress = entry.Update;
+        (Service service, UpdateProgress progress) = (entry.Service, entry.Update);
         if (!UpdateRules.IsActive(service))
         {
-            return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service)
-                ? Write(service, State.Updating, "update in progress")
-                : null;
+            return progress.Dirty.Count > 0 && !UpdateRules.IsPaused(service) ? Write(service, State.Updating, "update in progress") : default;
         }
 
         UpdateRules rules = UpdateRules.Of(service);
         if (GetFailure(progress, rules) is { } failure)
         {
-            return Write(service, rules, failure);
+            return Fail(service, rules, failure);
         }
 
         if (progress.Dirty.Count > 0)
         {
-            return (ulong)progress.InFlight.Count < rules.Parallelism
-                ? ReplaceNext(service, progress, readSlot, rules, fit, head, now, out due)
-                : null;
+            return (ulong)progress.InFlight.Count < rules.Parallelism ? ReplaceNext(entry, rules, head, now) : default;
         }
 
-        return progress.InFlight.Count > 0 ? null : Complete(service, progress, rules, now, out due);
+        return progress.InFlight.Count > 0 ? default : Complete(service, progress, rules, now);
     }
 
     // Separate methods. Otherwise each call of the others would allocate memory for the lambdas, even without a write.
-    private static Action<IStoreTransaction> Write(Service service, State state, string message) =>
-        tx => SetStatus(tx, service.Id, state, message);
+    private static Step Write(Service service, State state, string message) => new(tx => SetStatus(tx, service.Id, state, message));
 
-    private static Action<IStoreTransaction> Write(Service service, UpdateRules rules, string failure) =>
-        tx => HandleFailure(tx, service.Id, rules, failure);
+    private static Step Fail(Service service, UpdateRules rules, string failure) => new(tx => HandleFailure(tx, service.Id, rules, failure));
 
-    private static Action<IStoreTransaction>? Complete(
-        Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now, out DateTimeOffset? due)
+    private static Step Complete(Service service, UpdateProgress progress, UpdateRules rules, DateTimeOffset now)
     {
-        due = rules.OnFailure == UpdateConfig.Types.FailureAction.Continue ? null : progress.LastStart?.After(rules.Monitor);
+        DateTimeOffset? due = rules.OnFailure == UpdateConfig.Types.FailureAction.Continue ? null : progress.LastStart?.After(rules.Monitor);
         if (due > now)
         {
-            return null;
+            return new Step(Write: null, due);
         }
 
-        due = null;
         if (!UpdateRules.IsRollback(service))
         {
             return Write(service, State.Completed, "update completed");
@@ -119,23 +91,15 @@ internal static class UpdateSupervisor
     }
 
     // Replaces the first slot whose new task can get a node. The other slots keep their running tasks.
-    private static Action<IStoreTransaction>? ReplaceNext(
-        Service service,
-        UpdateProgress progress,
-        Func<IStoreReader, string, SlotKey, SlotTasks> readSlot,
-        UpdateRules rules,
-        ReplacementFit fit,
-        IStoreReader head,
-        DateTimeOffset now,
-        out DateTimeOffset? due)
+    private Step ReplaceNext(ServiceEntry entry, UpdateRules rules, IStoreReader head, DateTimeOffset now)
     {
-        due = progress.AllWaitUntil;
-        if (due > now)
+        (Service service, UpdateProgress progress) = (entry.Service, entry.Update);
+        if (progress.AllWaitUntil > now)
         {
-            return null;
+            return new Step(Write: null, progress.AllWaitUntil);
         }
 
-        due = null;
+        DateTimeOffset? due = null;
         foreach (SlotKey key in progress.Dirty)
         {
             if (progress.WithoutNode.TryGetValue(key, out DateTimeOffset again) && again > now)
@@ -149,8 +113,7 @@ internal static class UpdateSupervisor
             if (!runs || rules.StartFirst || fit.Check(service, key, slot, head, now) is not { } failure)
             {
                 progress.WithoutNode.Remove(key);
-                due = null;
-                return Replace(service, progress, key, slot, rules, head);
+                return new Step(Replace(service, progress, key, slot, rules, head));
             }
 
             bool waitsForProgram = WaitsForProgram(service, failure);
@@ -159,7 +122,7 @@ internal static class UpdateSupervisor
                 progress.Failed.TryAdd(key, failure.Text);
                 if (GetFailure(progress, rules) is { } reason)
                 {
-                    return Write(service, rules, reason);
+                    return Fail(service, rules, reason) with { Due = due };
                 }
             }
 
@@ -168,7 +131,7 @@ internal static class UpdateSupervisor
         }
 
         progress.AllWaitUntil = due;
-        return null;
+        return new Step(Write: null, due);
     }
 
     // The manager that updates the service can start before any node has reported the new version of the program, even its own node.
@@ -212,8 +175,7 @@ internal static class UpdateSupervisor
         };
     }
 
-    private static DateTimeOffset? CheckNewTasks(
-        ServiceEntry entry, SlotKey key, SlotTasks slot, DateTimeOffset now, OrchestrationOptions options)
+    private DateTimeOffset? CheckNewTasks(ServiceEntry entry, SlotKey key, SlotTasks slot, DateTimeOffset now)
     {
         UpdateProgress progress = entry.Update;
         DateTimeOffset began = entry.Service.UpdateStatus.StartedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
@@ -366,4 +328,9 @@ internal static class UpdateSupervisor
     }
 
     private static Node? NodeOf(ApiTask task, IStoreReader head) => task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
+
+    /// <summary>The next step of an update. The default value means that the update waits for a change.</summary>
+    /// <param name="Write">The transaction to run. Null if there is nothing to write now.</param>
+    /// <param name="Due">The time to decide again, even if nothing changed. Null means never.</param>
+    public readonly record struct Step(Action<IStoreTransaction>? Write, DateTimeOffset? Due = null);
 }
