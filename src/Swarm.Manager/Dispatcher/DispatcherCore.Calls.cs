@@ -39,9 +39,8 @@ internal sealed partial class DispatcherCore
         }
 
         Node node = View.Get<Node>(nodeId)!;
-        session.IsWaitingForPort = _portWaits.OnSession(node, description, addr, _sessions.Managers);
-        session.NeedsKeysForTasks = session.IsWaitingForPort
-            && DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description));
+        session.PortWait = !_portWaits.OnSession(node, description, addr, _sessions.Managers) ? PortWait.None
+            : DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description)) ? PortWait.KeysAndTasks : PortWait.Keys;
         ResumeAssignments(nodeId, View, now);
         _liveness.OnConnected(nodeId, now);
         (State state, string message) = session.IsLeaving

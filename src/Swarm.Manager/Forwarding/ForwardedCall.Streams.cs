@@ -19,20 +19,24 @@ internal sealed partial class ForwardedCall
         IServerStreamWriter<TResponse> responses,
         ServerStreamingServerMethod<TRequest, TResponse> handler)
         where TRequest : class
-        where TResponse : class => StreamAsync(
-        async context =>
+        where TResponse : class
+    {
+        return StreamAsync<TRequest, bool>(requests: null, RunHereAsync, RunOnLeaderAsync);
+
+        async Task<bool> RunHereAsync(ServerCallContext context)
         {
             await handler(request, new ResponseWriter<TResponse>(this, responses), context);
             return true;
-        },
-        async (route, attempt) =>
+        }
+
+        async Task<bool> RunOnLeaderAsync(CallInvoker leader, CallOptions options)
         {
-            using AsyncServerStreamingCall<TResponse> call = route.Invoker.AsyncServerStreamingCall(method, null, Options(attempt), request);
+            using AsyncServerStreamingCall<TResponse> call = leader.AsyncServerStreamingCall(method, null, options, request);
             await RelayAsync(call.ResponseStream, call.ResponseHeadersAsync, responses);
             CopyTrailers(call.GetTrailers());
             return true;
-        },
-        () => true);
+        }
+    }
 
     public Task<TResponse> ClientStreamingAsync<TRequest, TResponse>(
         Method<TRequest, TResponse> method, IAsyncStreamReader<TRequest> requests, ClientStreamingServerMethod<TRequest, TResponse> handler)
@@ -40,23 +44,19 @@ internal sealed partial class ForwardedCall
         where TResponse : class
     {
         var source = new ForwardedRequests<TRequest>(requests, _context.CancellationToken);
-        bool local = false;
-        return StreamAsync(
-            context =>
-            {
-                local = true;
-                return handler(source.ToReader(), context);
-            },
-            async (route, attempt) =>
-            {
-                using AsyncClientStreamingCall<TRequest, TResponse> call = route.Invoker.AsyncClientStreamingCall(method, null, Options(attempt));
-                _ = source.SendToAsync(call.RequestStream, attempt);
-                TResponse response = await call.ResponseAsync;
-                await ForwardHeadersAsync(call.ResponseHeadersAsync);
-                CopyTrailers(call.GetTrailers());
-                return response;
-            },
-            () => !local && source.CanRestart);
+        return StreamAsync(source, RunHereAsync, RunOnLeaderAsync);
+
+        Task<TResponse> RunHereAsync(ServerCallContext context) => handler(source.ToReader(), context);
+
+        async Task<TResponse> RunOnLeaderAsync(CallInvoker leader, CallOptions options)
+        {
+            using AsyncClientStreamingCall<TRequest, TResponse> call = leader.AsyncClientStreamingCall(method, null, options);
+            _ = source.SendToAsync(call.RequestStream, options.CancellationToken);
+            TResponse response = await call.ResponseAsync;
+            await ForwardHeadersAsync(call.ResponseHeadersAsync);
+            CopyTrailers(call.GetTrailers());
+            return response;
+        }
     }
 
     public Task DuplexStreamingAsync<TRequest, TResponse>(
@@ -68,27 +68,28 @@ internal sealed partial class ForwardedCall
         where TResponse : class
     {
         var source = new ForwardedRequests<TRequest>(requests, _context.CancellationToken);
-        bool local = false;
-        return StreamAsync(
-            async context =>
-            {
-                local = true;
-                await handler(source.ToReader(), responses, context);
-                return true;
-            },
-            async (route, attempt) =>
-            {
-                using AsyncDuplexStreamingCall<TRequest, TResponse> call = route.Invoker.AsyncDuplexStreamingCall(method, null, Options(attempt));
-                _ = source.SendToAsync(call.RequestStream, attempt);
-                await RelayAsync(call.ResponseStream, call.ResponseHeadersAsync, responses);
-                CopyTrailers(call.GetTrailers());
-                return true;
-            },
-            () => !local && source.CanRestart);
+        return StreamAsync(source, RunHereAsync, RunOnLeaderAsync);
+
+        async Task<bool> RunHereAsync(ServerCallContext context)
+        {
+            await handler(source.ToReader(), responses, context);
+            return true;
+        }
+
+        async Task<bool> RunOnLeaderAsync(CallInvoker leader, CallOptions options)
+        {
+            using AsyncDuplexStreamingCall<TRequest, TResponse> call = leader.AsyncDuplexStreamingCall(method, null, options);
+            _ = source.SendToAsync(call.RequestStream, options.CancellationToken);
+            await RelayAsync(call.ResponseStream, call.ResponseHeadersAsync, responses);
+            CopyTrailers(call.GetTrailers());
+            return true;
+        }
     }
 
-    private async Task<T> StreamAsync<T>(
-        Func<ServerCallContext, Task<T>> runLocally, Func<LeaderRoute, CancellationToken, Task<T>> forward, Func<bool> canRestart)
+    // The requests are null if the call has only one request.
+    private async Task<T> StreamAsync<TRequest, T>(
+        ForwardedRequests<TRequest>? requests, Func<ServerCallContext, Task<T>> runHere, Func<CallInvoker, CallOptions, Task<T>> runOnLeader)
+        where TRequest : class
     {
         while (true)
         {
@@ -97,16 +98,15 @@ internal sealed partial class ForwardedCall
             var attempt = CancellationTokenSource.CreateLinkedTokenSource(_context.CancellationToken, route.StreamsEnd);
             try
             {
-                return route.IsLocal ? await runLocally(new LeaderBoundContext(_context, attempt.Token)) : await forward(route, attempt.Token);
+                return route.IsLocal
+                    ? await runHere(new LeaderBoundContext(_context, attempt.Token))
+                    : await runOnLeader(route.Invoker, Options(attempt.Token));
             }
             catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
             {
-                bool isRetry = !_hasResponded && ClassifyError(e, route, isRepeatable: false) == ErrorAction.Retry && canRestart();
-                failure = isRetry ? e : ConvertError(e, route);
-                if (!isRetry)
-                {
-                    throw failure;
-                }
+                // A service of this manager may have processed requests of the stream. Then they must not be sent again.
+                bool canRestart = !_hasResponded && (requests is null || (!route.IsLocal && requests.CanRestart));
+                failure = canRestart && ClassifyError(e, route, isRepeatable: false) == ErrorAction.Retry ? e : throw ConvertError(e, route);
             }
             finally
             {

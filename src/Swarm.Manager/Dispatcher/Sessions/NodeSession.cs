@@ -22,20 +22,8 @@ internal sealed class NodeSession(string nodeId)
     /// <summary>True from the announcement that the node restarts until it connects again.</summary>
     public bool IsRestarting { get; set; }
 
-    /// <summary>True while the node must not get the network keys. See <see cref="GossipPortWaits"/>.</summary>
-    public bool IsWaitingForPort { get; set; }
-
-    /// <summary>
-    /// True if the node must not get tasks before it has the network keys. A Docker Engine never informs the others about containers that it
-    /// started before.
-    /// </summary>
-    public bool NeedsKeysForTasks { get; set; }
-
-    /// <summary>Announcements of a shutdown or restart that wait until the new status is written.</summary>
-    public List<long> Announcements { get; } = [];
-
-    /// <summary>The times of the latest registrations, oldest first. Limited by <see cref="DispatcherOptions.MaxRegistrations"/>.</summary>
-    public Queue<DateTimeOffset> Registrations { get; } = [];
+    /// <summary>The data that the node must not get yet. See <see cref="GossipPortWaits"/>.</summary>
+    public PortWait PortWait { get; set; }
 
     /// <summary>The number of the open stream. 0 if there is none.</summary>
     public long Stream { get; set; }
@@ -48,4 +36,17 @@ internal sealed class NodeSession(string nodeId)
 
     /// <summary>True if the content of the last message has changed.</summary>
     public bool Stale { get; set; }
+}
+
+/// <summary>The data that a node gets only after the managers have opened or closed the gossip port.</summary>
+internal enum PortWait
+{
+    /// <summary>The node does not wait.</summary>
+    None,
+
+    /// <summary>The network keys.</summary>
+    Keys,
+
+    /// <summary>Also the tasks. A Docker Engine never informs the others about containers that it started before it had the keys.</summary>
+    KeysAndTasks,
 }

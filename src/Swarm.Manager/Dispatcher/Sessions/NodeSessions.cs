@@ -155,14 +155,14 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
     /// <summary>Checks whether a node must not get tasks before it has the network keys.</summary>
     public bool NeedsPortForTasks(string nodeId) =>
-        _byNode.GetValueOrDefault(nodeId) is { IsWaitingForPort: true, NeedsKeysForTasks: true };
+        _byNode.GetValueOrDefault(nodeId) is { PortWait: PortWait.KeysAndTasks };
 
     /// <summary>Sends the network keys to a node that had to wait for them.</summary>
     public void EndPortWait(string nodeId, IStoreReader view)
     {
         if (_byNode.TryGetValue(nodeId, out NodeSession? session))
         {
-            session.IsWaitingForPort = false;
+            session.PortWait = PortWait.None;
             Refresh(session, view);
         }
     }
@@ -264,7 +264,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             RootCA = _cluster?.RootCa?.CaCert ?? ByteString.Empty,
         };
         message.Managers.AddRange(_managers);
-        if (_cluster is not null && !session.IsWaitingForPort)
+        if (_cluster is not null && session.PortWait == PortWait.None)
         {
             message.NetworkBootstrapKeys.AddRange(_cluster.NetworkBootstrapKeys);
         }
