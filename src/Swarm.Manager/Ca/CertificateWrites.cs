@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Security;
 using Swarm.Store;
 using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
@@ -46,14 +45,7 @@ internal static class CertificateWrites
     public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request, bool acceptManagers)
     {
         Cluster? cluster = transaction.All<Cluster>().FirstOrDefault();
-        NodeRole role = GetRole(cluster, request.Token);
-        if (role == NodeRole.Manager && !acceptManagers)
-        {
-            throw new SwarmException(
-                SwarmErrorCode.FailedPrecondition,
-                "this cluster supports only one manager. To join as a worker, use the worker token from "
-                + "'swarmctl cluster inspect default'");
-        }
+        NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token, acceptManagers);
 
         // If a node does not receive the response, it sends the same request again. The same request must give the same node id. Otherwise
         // the node would get two node objects.
@@ -115,31 +107,5 @@ internal static class CertificateWrites
         });
         transaction.Update(updated);
         return updated;
-    }
-
-    private static NodeRole GetRole(Cluster? cluster, string token)
-    {
-        RootCA root = cluster?.RootCa
-            ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
-        JoinTokens tokens = root.JoinTokens ?? new JoinTokens();
-
-        // Always compare both tokens, in constant time. Otherwise an attacker could learn about the tokens from the response time.
-        bool worker = tokens.Worker.Length > 0 & JoinToken.FixedTimeEquals(tokens.Worker, token);
-        bool manager = tokens.Manager.Length > 0 & JoinToken.FixedTimeEquals(tokens.Manager, token);
-        if (manager | worker)
-        {
-            return manager ? NodeRole.Manager : NodeRole.Worker;
-        }
-
-        JoinToken parsed = JoinToken.Parse(token);
-        throw parsed.Matches(root.CaCert)
-            ? new SwarmException(
-                SwarmErrorCode.InvalidArgument,
-                "A valid join token is necessary to join this cluster: this token is wrong or was replaced. Get the current token from "
-                + "'swarmctl cluster inspect default'.")
-            : new SwarmException(
-                SwarmErrorCode.InvalidArgument,
-                "A valid join token is necessary to join this cluster: this token belongs to another cluster. "
-                + "Check the address and the token.");
     }
 }

@@ -60,7 +60,7 @@ public sealed class ConstraintEnforcer : IController
         while (_nodes.TryPeek(out string? id))
         {
             // A task on an invalid node leaves that node anyway.
-            if (context.Head.Get<Node>(id) is { } node && !NodeRules.IsInvalid(node))
+            if (context.Head.Get<Node>(id) is { } node && !NodeDrain.MustBeEmpty(node))
             {
                 foreach ((ApiTask task, string reason) in Violations(node, context.Head).ToList())
                 {

@@ -45,7 +45,7 @@ public sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : S
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
-        if (NodeRules.IsInvalid(node) || (!NodeFit.Allows(service.Spec?.Task, node)
+        if (NodeDrain.MustBeEmpty(node) || (!NodeFit.Allows(service.Spec?.Task, node)
             && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node))))
         {
             return End(slot.Runnable, TaskState.Shutdown);

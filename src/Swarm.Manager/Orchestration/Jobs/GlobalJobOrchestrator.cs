@@ -46,7 +46,7 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
             return End(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
-        if (NodeRules.IsInvalid(node) || !NodeFit.Allows(job.Spec?.Task, node))
+        if (NodeDrain.MustBeEmpty(node) || !NodeFit.Allows(job.Spec?.Task, node))
         {
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }

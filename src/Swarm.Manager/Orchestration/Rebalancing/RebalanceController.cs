@@ -138,7 +138,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         && head.Get<ApiTask>(move.TaskId) is { } task
         && task.ServiceId == move.ServiceId && task.Slot == move.Slot && task.NodeId == move.FromNodeId && task.NodeId != move.ToNodeId
         && RebalancePlans.CanMove(task, service, head)
-        && !SlotPlanner.MustLeave(task, head)
+        && !NodeDrain.MustLeave(task, head)
         && head.Get<Node>(move.ToNodeId) is { } node && NodeRules.AcceptsTasks(node)
         && new SlotTasks(head.TasksBySlot(move.ServiceId, move.Slot)).Runnable.Length == 1;
 

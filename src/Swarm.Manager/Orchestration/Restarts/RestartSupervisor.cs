@@ -102,7 +102,7 @@ internal static class RestartSupervisor
         // No delay if the task left a drained or stopping node, if its machine was off, or if it was replaced because of a new spec. These are
         // not failures.
         bool leaves = before is { NodeId.Length: > 0 } && !EndedByItself(before)
-            && head.Get<Node>(before.NodeId) is { } node && (NodeRules.IsDrainedOrLeaving(node) || NodeReturn.HasContinued(before));
+            && head.Get<Node>(before.NodeId) is { } node && (NodeDrain.IsDrainedOrLeaving(node) || NodeReturn.HasContinued(before));
         return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 

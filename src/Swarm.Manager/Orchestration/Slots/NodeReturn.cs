@@ -48,7 +48,7 @@ internal static class NodeReturn
 
     private static bool CanContinue(ApiTask task, Service service, SlotTasks slot, IStoreReader head) =>
         task.ObservedState() == TaskState.Running
-        && !SlotPlanner.MustLeave(task, head)
+        && !NodeDrain.MustLeave(task, head)
         && !TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
         && task.GetVolumes().All(v => head.Get<Volume>(v.Id) is not { Spec.Availability: VolumeSpec.Types.VolumeAvailability.Drain })
         && !Array.Exists(slot.Runnable, static t => t.ObservedState() is >= TaskState.Starting and <= TaskState.Running);

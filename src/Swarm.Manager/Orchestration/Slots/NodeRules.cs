@@ -8,17 +8,8 @@ namespace Swarm.Orchestration.Slots;
 /// <summary>Decides what the state of a node means for its tasks.</summary>
 internal static class NodeRules
 {
-    /// <summary>Whether tasks must leave the node: it is removed, down or drained, or its host is shutting down.</summary>
-    public static bool IsInvalid(Node? node) => node is null || IsDown(node) || IsDrainedOrLeaving(node);
-
-    /// <summary>Whether the node can stop its tasks in an orderly way: it is drained, or its host is shutting down.</summary>
-    public static bool IsDrainedOrLeaving(Node node) => IsDrained(node) || node.IsLeaving();
-
     /// <summary>Whether the node does not respond.</summary>
     public static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
-
-    /// <summary>Whether an operator drained the node.</summary>
-    public static bool IsDrained(Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain;
 
     /// <summary>Whether the node accepts new tasks.</summary>
     public static bool AcceptsTasks(Node node) =>

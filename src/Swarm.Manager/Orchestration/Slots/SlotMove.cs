@@ -32,13 +32,13 @@ internal static class SlotMove
 
         foreach (ApiTask task in slot.Runnable)
         {
-            if (RebalanceLabels.GetReplaced(task) != main.Id || task.ObservedState().IsTerminal() || SlotPlanner.MustLeave(task, head)
+            if (RebalanceLabels.GetReplaced(task) != main.Id || task.ObservedState().IsTerminal() || NodeDrain.MustLeave(task, head)
                 || TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId)))
             {
                 continue;
             }
 
-            if (task.ObservedState() != TaskState.Running && !SlotPlanner.MustLeave(main, head))
+            if (task.ObservedState() != TaskState.Running && !NodeDrain.MustLeave(main, head))
             {
                 return task;
             }

@@ -58,7 +58,7 @@ internal static class SlotPlanner
             return new SlotStep(info, main, Write(surplus, TaskState.Shutdown), null);
         }
 
-        if (RestartSupervisor.EndedByItself(main) ? !early : main.ObservedState().IsTerminal() || MustLeave(main, head))
+        if (RestartSupervisor.EndedByItself(main) ? !early : main.ObservedState().IsTerminal() || NodeDrain.MustLeave(main, head))
         {
             return PlanSuccessor(service, key, slot, main, mayReplace, head, info);
         }
@@ -73,10 +73,6 @@ internal static class SlotPlanner
         bool isPreparing = kept?.IsBeingReplaced() == true && Handover.IsPreparing(main);
         return new SlotStep(info, main, early || isPreparing || !waits ? null : Write(main, slot.Goal), early ? due : null);
     }
-
-    /// <summary>Whether a task must leave its node.</summary>
-    public static bool MustLeave(ApiTask task, IStoreReader head) =>
-        task.NodeId.Length > 0 && NodeRules.IsInvalid(head.Get<Node>(task.NodeId));
 
     // A separate method. Otherwise each call of the others would allocate memory for the lambda, even without a write.
     internal static Action<IStoreTransaction> Write(ApiTask task, TaskState desired) => tx => tx.SetDesiredState(task.Id, desired);
@@ -171,7 +167,7 @@ internal static class SlotPlanner
 
         bool startFirst = UpdateRules.Of(service).StartFirst;
         bool prepares = main.DesiredState < TaskState.Running && (early || Handover.IsPreparing(main));
-        return slot.Runnable.LastOrDefault(t => t.Id != main.Id && t.ObservedState() == TaskState.Running && !MustLeave(t, head)
+        return slot.Runnable.LastOrDefault(t => t.Id != main.Id && t.ObservedState() == TaskState.Running && !NodeDrain.MustLeave(t, head)
             && (startFirst || (prepares && t.IsBeingReplaced())));
     }
 }

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Security;
+
+namespace Swarm.Manager;
+
+/// <summary>Checks the token of a node that joins the cluster.</summary>
+internal static class JoinTokenCheck
+{
+    /// <summary>Gets the role that a token gives to a new node.</summary>
+    /// <exception cref="SwarmException">The token is not valid for this cluster, or it is a manager token and managers cannot join.</exception>
+    public static NodeRole GetRole(Cluster? cluster, string token, bool acceptManagers)
+    {
+        NodeRole role = Compare(cluster, token);
+        if (role == NodeRole.Manager && !acceptManagers)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                "this cluster supports only one manager. To join as a worker, use the worker token from "
+                + "'swarmctl cluster inspect default'");
+        }
+
+        return role;
+    }
+
+    private static NodeRole Compare(Cluster? cluster, string token)
+    {
+        RootCA root = cluster?.RootCa
+            ?? throw new SwarmException(SwarmErrorCode.Unavailable, "the cluster is not set up yet. Try again in a moment");
+        JoinTokens tokens = root.JoinTokens ?? new JoinTokens();
+
+        // Always compare both tokens, in constant time. Otherwise an attacker could learn about the tokens from the response time.
+        bool worker = tokens.Worker.Length > 0 & JoinToken.FixedTimeEquals(tokens.Worker, token);
+        bool manager = tokens.Manager.Length > 0 & JoinToken.FixedTimeEquals(tokens.Manager, token);
+        if (manager | worker)
+        {
+            return manager ? NodeRole.Manager : NodeRole.Worker;
+        }
+
+        JoinToken parsed = JoinToken.Parse(token);
+        throw parsed.Matches(root.CaCert)
+            ? new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "A valid join token is necessary to join this cluster: this token is wrong or was replaced. Get the current token from "
+                + "'swarmctl cluster inspect default'.")
+            : new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                "A valid join token is necessary to join this cluster: this token belongs to another cluster. "
+                + "Check the address and the token.");
+    }
+}
