@@ -26,7 +26,6 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
     /// <inheritdoc/>
     public override Task<AttachNetworkResponse> AttachNetwork(AttachNetworkRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
         Require(request.Config is { Target.Length: > 0 }, SwarmErrorCode.InvalidArgument, "network must be provided");
         Require(
             request.CalculateSize() <= MaxRequestBytes,
@@ -46,7 +45,6 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
     /// <inheritdoc/>
     public override Task<DetachNetworkResponse> DetachNetwork(DetachNetworkRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
         Require(request.AttachmentId.Length > 0, SwarmErrorCode.InvalidArgument, "attachment ID must be provided");
         string nodeId = context.GetCaller().NodeId;
         return writer.SubmitAsync<DetachNetworkResponse>(

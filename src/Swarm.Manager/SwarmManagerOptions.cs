@@ -46,9 +46,6 @@ public sealed class SwarmManagerOptions
     /// <summary>The timeout for a call to a storage plugin. The leader repeats the call. More than zero. Default: 1 min.</summary>
     public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
 
-    /// <summary>Limits for clients: programs that may call the control API but are not nodes.</summary>
-    public ClientsOptions Clients { get; set; } = new();
-
     /// <summary>Options for the introduction of Docker Engines to each other. They have no effect on a manager in memory.</summary>
     public WorkerIntroductionOptions WorkerIntroduction { get; set; } = new();
 
@@ -102,7 +99,6 @@ public sealed class SwarmManagerOptions
         Ca.Validate();
         LogBroker.Validate();
         NodeRequests.Validate();
-        Clients.Validate();
         OptionCheck.Positive(VolumeCallTimeout, nameof(VolumeCallTimeout));
         OptionCheck.AtLeast(MaxNetworkAttachments, 1, nameof(MaxNetworkAttachments));
         WorkerIntroduction.Validate();

@@ -63,7 +63,6 @@ public sealed class BackupService : Api.Ext.Backup.BackupBase
     /// <inheritdoc/>
     public override async Task Save(SaveRequest request, IServerStreamWriter<BackupPart> responseStream, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         StoreView state = await _read(context.CancellationToken);
         using var check = new BackupCheck();
         await WriteAsync(new BackupPart { Head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program) });
@@ -87,8 +86,6 @@ public sealed class BackupService : Api.Ext.Backup.BackupBase
     /// <inheritdoc/>
     public override async Task<RestoreResponse> Restore(IAsyncStreamReader<RestoreRequest> requestStream, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(requestStream);
-        ArgumentNullException.ThrowIfNull(context);
         if (Interlocked.Exchange(ref _restoring, 1) != 0)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait until it is complete");

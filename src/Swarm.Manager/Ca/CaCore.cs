@@ -104,7 +104,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     {
         if (_inProgress.Remove(request.NodeId))
         {
-            _retries.Set(request.NodeId, now + options.ExternalRetryDelay);
+            _retries.Set(request.NodeId, now + CaOptions.ExternalRetryDelay);
             SignMore();
         }
     }
@@ -160,7 +160,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
             }
 
             requests.Add(request);
-            _waitLimits.Set(request, now + options.MaxWait);
+            _waitLimits.Set(request, now + CaOptions.MaxWait);
         }
     }
 

@@ -12,20 +12,14 @@ public sealed class CaOptions
     /// </summary>
     public int MaxWaiters { get; set; } = 10_000;
 
-    /// <summary>
-    /// The maximum time that a call waits for a certificate. After this time, the response contains the current state. Must be greater than
-    /// zero. Default: 30 s. Nodes stop waiting after 5 s and call again.
-    /// </summary>
-    public TimeSpan MaxWait { get; set; } = TimeSpan.FromSeconds(30);
+    /// <summary>The maximum time that a call waits for a certificate. After this time, the response contains the current state.</summary>
+    internal static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(30);
 
     /// <summary>The time between two attempts to store a certificate. Must be greater than zero. Default: 1 s.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>
-    /// The time between two attempts to sign a certificate, if an external authority is not reachable. Must be greater than zero. Default:
-    /// 5 s.
-    /// </summary>
-    public TimeSpan ExternalRetryDelay { get; set; } = TimeSpan.FromSeconds(5);
+    /// <summary>The time between two attempts to sign a certificate, if an external authority is not reachable.</summary>
+    internal static readonly TimeSpan ExternalRetryDelay = TimeSpan.FromSeconds(5);
 
     /// <summary>
     /// The time for which a change of the root certificate waits for a node that is not available. The node can return later: the managers
@@ -33,8 +27,8 @@ public sealed class CaOptions
     /// </summary>
     public TimeSpan RootRotationPatience { get; set; } = TimeSpan.FromSeconds(30);
 
-    /// <summary>The maximum size of a certificate request in bytes. Minimum: 1 KiB. Default: 16 KiB.</summary>
-    public int MaxRequestBytes { get; set; } = 16 * 1024;
+    /// <summary>The maximum size of a certificate request in bytes.</summary>
+    internal const int MaxRequestBytes = 16 * 1024;
 
     /// <summary>
     /// Allows nodes to join as managers with the manager token. Default: false. Set this option to true only if the managers replicate
@@ -48,10 +42,7 @@ public sealed class CaOptions
     {
         OptionCheck.AtLeast(MaxSignaturesInFlight, 1, nameof(MaxSignaturesInFlight));
         OptionCheck.AtLeast(MaxWaiters, 1, nameof(MaxWaiters));
-        OptionCheck.Positive(MaxWait, nameof(MaxWait));
         OptionCheck.Positive(RetryDelay, nameof(RetryDelay));
-        OptionCheck.Positive(ExternalRetryDelay, nameof(ExternalRetryDelay));
         OptionCheck.NotNegative(RootRotationPatience, nameof(RootRotationPatience));
-        OptionCheck.AtLeast(MaxRequestBytes, 1024, nameof(MaxRequestBytes));
     }
 }

@@ -115,11 +115,11 @@ public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStarta
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the certificate request (CSR) is missing");
         }
 
-        if (request.Csr.Length > _options.MaxRequestBytes)
+        if (request.Csr.Length > CaOptions.MaxRequestBytes)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the certificate request has {request.Csr.Length} bytes. The maximum is {_options.MaxRequestBytes}");
+                $"the certificate request has {request.Csr.Length} bytes. The maximum is {CaOptions.MaxRequestBytes}");
         }
 
         if (!Enum.IsDefined(request.Availability))

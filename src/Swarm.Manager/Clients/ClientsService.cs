@@ -24,12 +24,17 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
     /// <summary>The name of this feature in <c>Peer.Capabilities</c>.</summary>
     public const string Feature = "clients";
 
+    // The maximum number of clients that are neither revoked nor expired.
+    private const int MaxClients = 1000;
+
+    private static readonly TimeSpan MinValidity = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxValidity = TimeSpan.FromDays(3650);
+
     private readonly StoreWriter _writer;
     private readonly ICertificateIssuer _issuer;
     private readonly TimeProvider _time;
     private readonly ManagerStatusList _managers;
     private readonly StateReader _state;
-    private readonly ClientsOptions _options;
     private readonly ILogger _logger;
     private readonly ExternalSigner _external;
 
@@ -40,17 +45,14 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
     /// <param name="managers">The managers. New clients receive their addresses.</param>
     /// <param name="read">Returns the state for lists. With several managers, the read must be linearizable. Default: the committed state
     /// of the writer.</param>
-    /// <param name="options">Limits. Default: the default values.</param>
     /// <param name="logger">Receives a message for each new and each revoked client. Default: no logs.</param>
     /// <param name="external">Connects to external authorities, if the cluster has any. Default: this is not possible.</param>
-    /// <exception cref="ArgumentException">An option is out of range.</exception>
     public ClientsService(
         StoreWriter writer,
         ICertificateIssuer issuer,
         TimeProvider time,
         ManagerStatusList managers,
         Func<CancellationToken, Task<StoreView>>? read = null,
-        ClientsOptions? options = null,
         ILogger? logger = null,
         IExternalAuthority? external = null)
     {
@@ -63,8 +65,6 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
         _time = time;
         _managers = managers;
         _state = new StateReader(writer, read ?? (_ => Task.FromResult(_writer.Committed)));
-        _options = options ?? new ClientsOptions();
-        _options.Validate();
         _logger = logger ?? NullLogger.Instance;
         _external = new ExternalSigner(external, issuer);
     }
@@ -72,8 +72,6 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
     /// <inheritdoc/>
     public override async Task<CreateClientResponse> Create(CreateClientRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         TimeSpan validity = CheckRequest(request);
         string[] addresses = [.. _managers.Members.Select(static m => m.Addr).Where(static a => a.Length > 0)];
         if (addresses.Length == 0)
@@ -101,7 +99,7 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
             CertificateDigest = PemCertificates.GetDigest(certificate),
             RootDigest = ClusterAuthority.GetNewestRootDigest(cluster),
         };
-        await _writer.SubmitAsync("CreateClient", tx => ClientRecords.Create(tx, client, _options.MaxClients), context.CancellationToken);
+        await _writer.SubmitAsync("CreateClient", tx => ClientRecords.Create(tx, client, MaxClients), context.CancellationToken);
         ClientsLog.Created(_logger, client.Name, client.Id, client.ReadOnly ? "read" : "read and change", client.ExpiresAt.ToTime());
         return new CreateClientResponse
         {
@@ -115,15 +113,12 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
     /// <inheritdoc/>
     public override async Task<ListClientsResponse> List(ListClientsRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         return new ListClientsResponse { Clients = { ClientRecords.GetAll(await _state.ReadAsync(context)) } };
     }
 
     /// <inheritdoc/>
     public override async Task<RevokeClientResponse> Revoke(RevokeClientRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         if (request.Client.Length == 0)
         {
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the name or the id of the client is missing");
@@ -167,13 +162,12 @@ public sealed class ClientsService : Api.Ext.Clients.ClientsBase
                     + "The first and the last character must be a letter or a digit");
         }
 
-        TimeSpan validity = request.Validity is null ? _options.DefaultValidity : request.Validity.OrDefault(TimeSpan.Zero);
-        if (validity < ClientsOptions.MinValidity || validity > _options.MaxValidity)
+        TimeSpan validity = request.Validity is null ? SwarmDefaults.NodeCertificateExpiry : request.Validity.OrDefault(TimeSpan.Zero);
+        if (validity < MinValidity || validity > MaxValidity)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
-                $"the validity of a client must be from {ClientsOptions.MinValidity.TotalMinutes:0} minute "
-                    + $"to {_options.MaxValidity.TotalDays:0.#} days");
+                $"the validity of a client must be from {MinValidity.TotalMinutes:0} minute to {MaxValidity.TotalDays:0.#} days");
         }
 
         if (request.Csr.IsEmpty)

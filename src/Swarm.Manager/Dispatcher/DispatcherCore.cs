@@ -39,7 +39,7 @@ internal sealed partial class DispatcherCore : IReactorCore
         _assignments = new AssignmentStreams(options, _outputs, _secrets);
         _nodeStatuses = new NodeStatusWrites(options, _outputs);
         _taskStatuses = new TaskStatusReports(options, managerNodeId, _outputs);
-        _portWaits = new GossipPortWaits(options.GossipPortDelay);
+        _portWaits = new GossipPortWaits(DispatcherOptions.GossipPortDelay);
     }
 
     /// <inheritdoc/>

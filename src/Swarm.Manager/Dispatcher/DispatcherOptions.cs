@@ -34,13 +34,12 @@ public sealed class DispatcherOptions
     public TimeSpan RegistrationWindow { get; set; } = TimeSpan.FromSeconds(8);
 
     /// <summary>
-    /// The minimum time between two assignment messages to one node. A change is sent immediately if the last message is older. Minimum: 0.
-    /// Default: 100 ms.
+    /// The minimum time between two assignment messages to one node. A change is sent immediately if the last message is older.
     /// </summary>
-    public TimeSpan AssignmentBatchDelay { get; set; } = TimeSpan.FromMilliseconds(100);
+    internal static readonly TimeSpan AssignmentBatchDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
-    /// The number of changes that are sent without waiting for <see cref="AssignmentBatchDelay"/>. Minimum: 1. Default: 100.
+    /// The number of changes that are sent without waiting for the 100 ms between two messages. Minimum: 1. Default: 100.
     /// </summary>
     public int AssignmentBatchChanges { get; set; } = 100;
 
@@ -51,10 +50,8 @@ public sealed class DispatcherOptions
     /// </summary>
     public int AssignmentMessageBytes { get; set; } = 3 * 1024 * 1024;
 
-    /// <summary>
-    /// The maximum time that a task status waits for more statuses while another write is in progress. Minimum: 0. Default: 100 ms.
-    /// </summary>
-    public TimeSpan StatusBatchDelay { get; set; } = TimeSpan.FromMilliseconds(100);
+    /// <summary>The maximum time that a task status waits for more statuses while another write is in progress.</summary>
+    internal static readonly TimeSpan StatusBatchDelay = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// The maximum number of task statuses that wait to be written. More statuses are rejected with
@@ -65,8 +62,8 @@ public sealed class DispatcherOptions
     /// <summary>The maximum number of objects in one write. Minimum: 1. Default: 500.</summary>
     public int MaxWriteItems { get; set; } = 500;
 
-    /// <summary>The maximum size of the objects in one write, in bytes. Range: 16 KiB to 768 KiB. Default: 512 KiB.</summary>
-    public int MaxWriteBytes { get; set; } = 512 * 1024;
+    /// <summary>The maximum size of the objects in one write, in bytes.</summary>
+    internal const int MaxWriteBytes = 512 * 1024;
 
     /// <summary>The maximum number of task status writes in flight. Minimum: 1. Default: 4.</summary>
     public int MaxWritesInFlight { get; set; } = 4;
@@ -80,9 +77,9 @@ public sealed class DispatcherOptions
 
     /// <summary>
     /// How long a new Docker Engine waits for the network keys and its tasks. In this time, the managers open the port for the introduction
-    /// of workers, or close it on the machine of the engine (<see cref="WorkerIntroductionOptions"/>). Minimum: 0. Default: 2 s.
+    /// of workers, or close it on the machine of the engine (<see cref="WorkerIntroductionOptions"/>).
     /// </summary>
-    public TimeSpan GossipPortDelay { get; set; } = TimeSpan.FromSeconds(2);
+    internal static readonly TimeSpan GossipPortDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// Provides the data of secrets that have a driver. All managers need it, because each of them can become the leader. Default: null.
@@ -90,8 +87,8 @@ public sealed class DispatcherOptions
     /// </summary>
     public ISecretDriver? SecretDriver { get; set; }
 
-    /// <summary>The maximum time for one response of <see cref="SecretDriver"/>. Must be greater than zero. Default: 30 s.</summary>
-    public TimeSpan SecretTimeout { get; set; } = TimeSpan.FromSeconds(30);
+    /// <summary>The maximum time for one response of <see cref="SecretDriver"/>.</summary>
+    internal static readonly TimeSpan SecretTimeout = TimeSpan.FromSeconds(30);
 
     /// <summary>
     /// The maximum number of requests to <see cref="SecretDriver"/> in flight. More requests wait. Minimum: 1. Default: 16.
@@ -104,8 +101,8 @@ public sealed class DispatcherOptions
     /// </summary>
     public TimeSpan SecretRetryDelay { get; set; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The time after which the tasks of a DOWN node become ORPHANED. Must be greater than zero. Default: 24 h.</summary>
-    public TimeSpan OrphanDelay { get; set; } = TimeSpan.FromHours(24);
+    /// <summary>The time after which the tasks of a DOWN node become ORPHANED.</summary>
+    internal static readonly TimeSpan OrphanDelay = TimeSpan.FromHours(24);
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
@@ -117,19 +114,13 @@ public sealed class DispatcherOptions
         OptionCheck.NotNegative(RestartTimeout, nameof(RestartTimeout));
         OptionCheck.AtLeast(MaxRegistrations, 1, nameof(MaxRegistrations));
         OptionCheck.Positive(RegistrationWindow, nameof(RegistrationWindow));
-        OptionCheck.NotNegative(AssignmentBatchDelay, nameof(AssignmentBatchDelay));
         OptionCheck.AtLeast(AssignmentBatchChanges, 1, nameof(AssignmentBatchChanges));
         OptionCheck.Range(AssignmentMessageBytes, 64 * 1024, SwarmDefaults.MaxMessageSize, nameof(AssignmentMessageBytes));
-        OptionCheck.NotNegative(StatusBatchDelay, nameof(StatusBatchDelay));
         OptionCheck.AtLeast(MaxStatusQueue, 1, nameof(MaxStatusQueue));
         OptionCheck.AtLeast(MaxWriteItems, 1, nameof(MaxWriteItems));
-        OptionCheck.Range(MaxWriteBytes, 16 * 1024, 768 * 1024, nameof(MaxWriteBytes));
         OptionCheck.AtLeast(MaxWritesInFlight, 1, nameof(MaxWritesInFlight));
         OptionCheck.AtLeast(NodeWriteRetries, 0, nameof(NodeWriteRetries));
-        OptionCheck.NotNegative(GossipPortDelay, nameof(GossipPortDelay));
-        OptionCheck.Positive(SecretTimeout, nameof(SecretTimeout));
         OptionCheck.AtLeast(MaxSecretRequests, 1, nameof(MaxSecretRequests));
         OptionCheck.Positive(SecretRetryDelay, nameof(SecretRetryDelay));
-        OptionCheck.Positive(OrphanDelay, nameof(OrphanDelay));
     }
 }

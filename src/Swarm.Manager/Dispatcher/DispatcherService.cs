@@ -216,7 +216,7 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
     {
         ByteString data = ByteString.Empty;
         string? error = null;
-        using var limit = new CancellationTokenSource(_options.SecretTimeout, _reactor.Mailbox.Time);
+        using var limit = new CancellationTokenSource(DispatcherOptions.SecretTimeout, _reactor.Mailbox.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_reactor.Stopping, limit.Token);
         try
         {
@@ -226,7 +226,7 @@ public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposa
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
-            error = string.Create(CultureInfo.InvariantCulture, $"no response within {_options.SecretTimeout.TotalSeconds:0.###} s");
+            error = string.Create(CultureInfo.InvariantCulture, $"no response within {DispatcherOptions.SecretTimeout.TotalSeconds:0.###} s");
         }
         catch (Exception e)
         {

@@ -9,16 +9,10 @@ namespace Swarm.Manager;
 public sealed class NodeShutdownService(DispatcherService dispatcher) : Departure.DepartureBase
 {
     /// <inheritdoc/>
-    public override Task<AnnounceResponse> Announce(AnnounceRequest request, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        return dispatcher.AnnounceAsync(request, restarts: false, context);
-    }
+    public override Task<AnnounceResponse> Announce(AnnounceRequest request, ServerCallContext context) =>
+        dispatcher.AnnounceAsync(request, restarts: false, context);
 
     /// <inheritdoc/>
-    public override Task<AnnounceResponse> AnnounceRestart(AnnounceRequest request, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        return dispatcher.AnnounceAsync(request, restarts: true, context);
-    }
+    public override Task<AnnounceResponse> AnnounceRestart(AnnounceRequest request, ServerCallContext context) =>
+        dispatcher.AnnounceAsync(request, restarts: true, context);
 }

@@ -24,7 +24,7 @@ internal sealed partial class ForwardedCall
         _context = context;
         _forwarded = ForwardedIdentity.IsForwarded(context.RequestHeaders);
         _startTime = owner.Time.GetTimestamp();
-        _timeout = owner.Options.LeaderWait;
+        _timeout = LeaderForwardingOptions.LeaderWait;
         if (context.Deadline != DateTime.MaxValue)
         {
             // End before the deadline, so that the caller still receives the reason.
@@ -88,7 +88,7 @@ internal sealed partial class ForwardedCall
                 return null;
             }
 
-            TimeSpan left = _owner.Options.EarlierStateDelay - (_owner.Time.GetUtcNow() - since);
+            TimeSpan left = LeaderForwardingOptions.EarlierStateDelay - (_owner.Time.GetUtcNow() - since);
             if (left <= TimeSpan.Zero)
             {
                 _owner.RemoveWaiter(change);

@@ -269,7 +269,7 @@ public sealed class LeaderForwarding : IAsyncDisposable
     private void Retire(LeaderRoute route)
     {
         route.End();
-        if (route.IsLocal || Options.FormerLeaderTimeout == TimeSpan.Zero)
+        if (route.IsLocal)
         {
             _ = route.DisposeAsync().AsTask();
             return;
@@ -280,7 +280,7 @@ public sealed class LeaderForwarding : IAsyncDisposable
             if (!_disposed)
             {
                 _formerRoutes.Add(route, Time.CreateTimer(
-                    _ => _mailbox.Post(() => CloseFormerRoute(route)), null, Options.FormerLeaderTimeout, Timeout.InfiniteTimeSpan));
+                    _ => _mailbox.Post(() => CloseFormerRoute(route)), null, LeaderForwardingOptions.FormerLeaderTimeout, Timeout.InfiniteTimeSpan));
                 return;
             }
         }

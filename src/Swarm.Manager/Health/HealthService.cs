@@ -45,7 +45,6 @@ public sealed class HealthService : Api.Health.HealthBase
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotFound"/>: there is no such component.</exception>
     public override Task<HealthCheckResponse> Check(HealthCheckRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
         return _parts.TryGetValue(request.Service, out Func<Serving>? status)
             ? Task.FromResult(new HealthCheckResponse { Status = status() })
             : throw new SwarmException(SwarmErrorCode.NotFound, $"unknown service {request.Service}");

@@ -53,8 +53,6 @@ public sealed class LeaseService : Api.Ext.Leases.LeasesBase
     /// <inheritdoc/>
     public override Task<RenewResponse> Renew(RenewRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         Validate(request);
         var caller = new LeaseHolder(context.GetCaller().NodeId, request.HolderId);
         return _mailbox.RunAsync(() => RenewAsync(request, caller, context.CancellationToken));

@@ -119,7 +119,7 @@ internal sealed partial class LogBrokerCore
             subscription.Blocked.Add(publisher);
             if (!_slowReaders.IsSet(subscription.Id))
             {
-                _slowReaders.Set(subscription.Id, now + options.SlowReaderTimeout);
+                _slowReaders.Set(subscription.Id, now + LogBrokerOptions.SlowReaderTimeout);
             }
 
             return false;

@@ -18,8 +18,8 @@ public sealed class LogBrokerOptions
     /// <summary>The maximum size of a message to a reader in bytes. Range: 4 KiB to 3 MiB. Default: 512 KiB.</summary>
     public int MessageBytes { get; set; } = 512 * 1024;
 
-    /// <summary>The time that nodes wait for a slow reader before lines are dropped. Must be greater than zero. Default: 10 s.</summary>
-    public TimeSpan SlowReaderTimeout { get; set; } = TimeSpan.FromSeconds(10);
+    /// <summary>The time that nodes wait for a slow reader before lines are dropped.</summary>
+    internal static readonly TimeSpan SlowReaderTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// The time that a node can take to connect before the reader is notified of missing lines. It matters after a change of leader, when
@@ -39,7 +39,6 @@ public sealed class LogBrokerOptions
         OptionCheck.AtLeast(MaxSubscriptions, 1, nameof(MaxSubscriptions));
         OptionCheck.Range(BufferBytes, 64 * 1024, 64 * 1024 * 1024, nameof(BufferBytes));
         OptionCheck.Range(MessageBytes, 4 * 1024, SwarmDefaults.MaxMessageSize * 3 / 4, nameof(MessageBytes));
-        OptionCheck.Positive(SlowReaderTimeout, nameof(SlowReaderTimeout));
         OptionCheck.Positive(NodeConnectTimeout, nameof(NodeConnectTimeout));
         OptionCheck.Positive(NodeResponseTimeout, nameof(NodeResponseTimeout));
     }

@@ -11,9 +11,6 @@ public sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
 {
     /// <inheritdoc/>
     public override Task SubscribeLogs(
-        SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> responseStream, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return broker.SubscribeAsync(request, responseStream, context.CancellationToken);
-    }
+        SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> responseStream, ServerCallContext context) =>
+        broker.SubscribeAsync(request, responseStream, context.CancellationToken);
 }

@@ -6,11 +6,8 @@ namespace Swarm.Manager;
 /// <summary>Options for the streams on which nodes receive the content of their networks: tasks, services and other nodes.</summary>
 public sealed class NetworkStreamOptions
 {
-    /// <summary>
-    /// The minimum time between two messages to one node. A change is sent immediately if the last message is older. Minimum: 0. Default:
-    /// 50 ms.
-    /// </summary>
-    public TimeSpan BatchDelay { get; set; } = TimeSpan.FromMilliseconds(50);
+    /// <summary>The minimum time between two messages to one node. A change is sent immediately if the last message is older.</summary>
+    internal static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
 
     /// <summary>
     /// The maximum size of a message in bytes. A single larger change has its own message. Range: 64 KiB to 3 MiB. Default: 1 MiB.
@@ -33,7 +30,6 @@ public sealed class NetworkStreamOptions
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
     public void Validate()
     {
-        OptionCheck.NotNegative(BatchDelay, nameof(BatchDelay));
         OptionCheck.Range(MessageBytes, 64 * 1024, SwarmDefaults.MaxMessageSize * 3 / 4, nameof(MessageBytes));
         OptionCheck.AtLeast(MaxPendingItems, 1, nameof(MaxPendingItems));
         OptionCheck.NotNegative(NodeConnectTimeout, nameof(NodeConnectTimeout));

@@ -247,7 +247,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
             return;
         }
 
-        DateTimeOffset due = node.LastSent + options.BatchDelay;
+        DateTimeOffset due = node.LastSent + NetworkStreamOptions.BatchDelay;
         if (!isUrgent && now < due)
         {
             _timers.Set(node.Id, due);

@@ -10,9 +10,6 @@ public sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
 {
     /// <inheritdoc/>
     public override Task Start(
-        IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return requests.ExecAsync(requestStream, responseStream, context);
-    }
+        IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context) =>
+        requests.ExecAsync(requestStream, responseStream, context);
 }

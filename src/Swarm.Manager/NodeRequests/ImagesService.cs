@@ -10,24 +10,14 @@ public sealed class ImagesService(NodeRequestsService requests) : Images.ImagesB
 {
     /// <inheritdoc/>
     public override Task Load(
-        IAsyncStreamReader<LoadImagesRequest> requestStream, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return requests.LoadImagesAsync(requestStream, responseStream, context);
-    }
+        IAsyncStreamReader<LoadImagesRequest> requestStream, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.LoadImagesAsync(requestStream, responseStream, context);
 
     /// <inheritdoc/>
-    public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return requests.ListImagesAsync(request, responseStream, context.CancellationToken);
-    }
+    public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.ListImagesAsync(request, responseStream, context.CancellationToken);
 
     /// <inheritdoc/>
-    public override Task Remove(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
-        return requests.RemoveImageAsync(request, responseStream, context);
-    }
+    public override Task Remove(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.RemoveImageAsync(request, responseStream, context);
 }

@@ -14,16 +14,12 @@ public sealed class NodeRequestOptions
     public TimeSpan UsageInterval { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// The maximum number of clients that load, list or remove images at the same time. Each of them needs up to 2 MiB of memory. Minimum: 1.
-    /// Default: 16.
+    /// The maximum number of clients that load, list or remove images at the same time. Each of them needs up to 2 MiB of memory.
     /// </summary>
-    public int MaxImageRequests { get; set; } = 16;
+    internal const int MaxImageRequests = 16;
 
-    /// <summary>
-    /// The time that a node can stop to accept data of an image. After that, the other nodes continue without it. Must be greater than zero.
-    /// Default: 1 min.
-    /// </summary>
-    public TimeSpan ImageStallTimeout { get; set; } = TimeSpan.FromMinutes(1);
+    /// <summary>The time that a node can stop to accept data of an image. After that, the other nodes continue without it.</summary>
+    internal static readonly TimeSpan ImageStallTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// The time that a node can take to connect. It matters after a change of leader, when all nodes connect again. Must be greater than
@@ -40,8 +36,6 @@ public sealed class NodeRequestOptions
     {
         OptionCheck.AtLeast(MaxExecs, 1, nameof(MaxExecs));
         OptionCheck.AtLeast(MaxUsageReaders, 1, nameof(MaxUsageReaders));
-        OptionCheck.AtLeast(MaxImageRequests, 1, nameof(MaxImageRequests));
-        OptionCheck.Positive(ImageStallTimeout, nameof(ImageStallTimeout));
         OptionCheck.Range(UsageInterval.TotalSeconds, 1, 60, nameof(UsageInterval) + " in s");
         OptionCheck.Positive(NodeConnectTimeout, nameof(NodeConnectTimeout));
         OptionCheck.Positive(NodeResponseTimeout, nameof(NodeResponseTimeout));

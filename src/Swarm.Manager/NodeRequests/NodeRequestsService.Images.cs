@@ -15,7 +15,6 @@ public sealed partial class NodeRequestsService
     private const int MaxImageDataBytes = 256 * 1024;
 
     private readonly Dictionary<string, NodeImagesCall> _images = new(StringComparer.Ordinal);
-    private readonly NodeRequestOptions _options;
     private int _imageRequests;
 
     /// <inheritdoc/>
@@ -80,7 +79,7 @@ public sealed partial class NodeRequestsService
         Func<IReadOnlyList<NodeImagesCall>, Task> send,
         CancellationToken client)
     {
-        if (_imageRequests >= _options.MaxImageRequests)
+        if (_imageRequests >= NodeRequestOptions.MaxImageRequests)
         {
             throw new SwarmException(
                 SwarmErrorCode.ResourceExhausted, $"{_imageRequests} clients already load, list or remove images, which is the maximum. Try again later");
@@ -163,7 +162,7 @@ public sealed partial class NodeRequestsService
     {
         foreach (NodeImagesCall call in calls)
         {
-            await call.SendAsync(request, _options.ImageStallTimeout, _reactor.Mailbox.Time);
+            await call.SendAsync(request, NodeRequestOptions.ImageStallTimeout, _reactor.Mailbox.Time);
         }
     }
 

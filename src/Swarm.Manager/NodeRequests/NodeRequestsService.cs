@@ -34,7 +34,6 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _logger = logger ?? NullLogger.Instance;
-        _options = options;
         _core = new NodeRequestsCore(options, ids);
         _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
     }
@@ -71,7 +70,6 @@ public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase,
     /// <inheritdoc/>
     public override async Task<ReportUsageResponse> ReportUsage(ReportUsageRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
         string nodeId = context.GetCaller().NodeId;
         return await _reactor.Mailbox.InvokeAsync(() => _reactor.Step(now =>
         {

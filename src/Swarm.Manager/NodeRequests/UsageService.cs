@@ -9,9 +9,6 @@ namespace Swarm.Manager;
 public sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
 {
     /// <inheritdoc/>
-    public override Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return requests.ReadUsageAsync(request, responseStream, context.CancellationToken);
-    }
+    public override Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context) =>
+        requests.ReadUsageAsync(request, responseStream, context.CancellationToken);
 }

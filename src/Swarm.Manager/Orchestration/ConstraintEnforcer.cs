@@ -36,7 +36,6 @@ public sealed class ConstraintEnforcer : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<Node>(node => _nodes.Add(node.Id));
     }
 
@@ -56,7 +55,6 @@ public sealed class ConstraintEnforcer : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_nodes.TryPeek(out string? id))
         {
             // A task on an invalid node leaves that node anyway.

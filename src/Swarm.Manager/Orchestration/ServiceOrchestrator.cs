@@ -56,14 +56,12 @@ public abstract class ServiceOrchestrator : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<Service>(EnqueueChange);
     }
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         _fit.OnChanged(change);
         EnqueueHeld(change);
         switch (change.Subject)
@@ -87,7 +85,6 @@ public abstract class ServiceOrchestrator : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         _fit.Trim(context.Now);
         while (_due.TryTakeDue(context.Now, out SlotAddress address))
         {

@@ -45,8 +45,6 @@ public sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
     /// <inheritdoc/>
     public override async Task<RebalancePlan> GetPlan(GetRebalancePlanRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         int maxMoves = request.MaxMoves == 0 ? DefaultMaxMoves : (int)Math.Min(request.MaxMoves, RebalanceRequests.MaxMoves);
         StoreView state = await _read(context.CancellationToken);
         return RebalancePlans.Create(state, request.ServiceIds, maxMoves, _time.GetUtcNow(), _placement);
@@ -55,17 +53,13 @@ public sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
     /// <inheritdoc/>
     public override Task<RebalanceStatus> Start(StartRebalanceRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
         int maxParallel = (int)Math.Clamp(request.MaxParallel, 1u, MaxParallel);
         return WriteAsync("StartRebalance", context, tx => RebalanceRequests.Start(tx, request.Moves, maxParallel));
     }
 
     /// <inheritdoc/>
-    public override async Task<RebalanceStatus> GetStatus(GetRebalanceStatusRequest request, ServerCallContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return RebalanceRequests.Read(await _read(context.CancellationToken));
-    }
+    public override async Task<RebalanceStatus> GetStatus(GetRebalanceStatusRequest request, ServerCallContext context) =>
+        RebalanceRequests.Read(await _read(context.CancellationToken));
 
     /// <inheritdoc/>
     public override Task<RebalanceStatus> Stop(StopRebalanceRequest request, ServerCallContext context) =>
@@ -73,7 +67,6 @@ public sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
 
     private Task<RebalanceStatus> WriteAsync(string name, ServerCallContext context, Func<IStoreTransaction, RebalanceStatus> write)
     {
-        ArgumentNullException.ThrowIfNull(context);
         return _writer.SubmitAsync<RebalanceStatus>(
             name,
             tx =>

@@ -28,8 +28,6 @@ public sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
     /// <inheritdoc/>
     public override Task<RollBackToRevisionResponse> RollBack(RollBackToRevisionRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         RequestedObjects.RequireId<Service>(request.ServiceId);
         return _writer.SubmitAsync<RollBackToRevisionResponse>(
             "RollBackToRevision",

@@ -51,9 +51,6 @@ public sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartable
     /// <inheritdoc/>
     public override async Task Watch(WatchRequest request, IServerStreamWriter<WatchMessage> responseStream, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(responseStream);
-        ArgumentNullException.ThrowIfNull(context);
         var filter = new WatchFilter(request);
         try
         {

@@ -198,7 +198,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
             return;
         }
 
-        DateTimeOffset due = stream.LastSent + options.AssignmentBatchDelay;
+        DateTimeOffset due = stream.LastSent + DispatcherOptions.AssignmentBatchDelay;
         if (!first && !stream.MoreToSend && stream.Set.MarkedCount < options.AssignmentBatchChanges && now < due)
         {
             _timers.Set(stream.NodeId, due);

@@ -170,7 +170,7 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     private void StartOrphanTimer(Node node, DateTimeOffset now)
     {
         DateTimeOffset since = node.Meta?.UpdatedAt.ToTime() ?? now;
-        _orphans.Set(node.Id, (since < now ? since : now) + options.OrphanDelay);
+        _orphans.Set(node.Id, (since < now ? since : now) + DispatcherOptions.OrphanDelay);
     }
 
     private void OrphanTasks(string nodeId, IStoreReader view, DateTimeOffset now)
@@ -180,7 +180,7 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
         foreach (ApiTask task in view.TasksByNode(nodeId).Where(DispatcherCommand.OrphanTasks.CanBeOrphaned))
         {
             int size = task.CalculateSize();
-            if (chunk.Count > 0 && (chunk.Count >= options.MaxWriteItems || bytes + size > options.MaxWriteBytes))
+            if (chunk.Count > 0 && (chunk.Count >= options.MaxWriteItems || bytes + size > DispatcherOptions.MaxWriteBytes))
             {
                 outputs.Post(new DispatcherCommand.OrphanTasks(nodeId, managerNodeId, chunk));
                 chunk = [];

@@ -62,7 +62,7 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
         {
             int size = (view.Get<Node>(write.NodeId)?.CalculateSize() ?? 0) + (write.Description?.CalculateSize() ?? 0);
             if (_inFlight.Count > 0
-                && (GetExtraRetries(write) > 0 || _inFlight.Count >= options.MaxWriteItems || bytes + size > options.MaxWriteBytes))
+                && (GetExtraRetries(write) > 0 || _inFlight.Count >= options.MaxWriteItems || bytes + size > DispatcherOptions.MaxWriteBytes))
             {
                 break;
             }

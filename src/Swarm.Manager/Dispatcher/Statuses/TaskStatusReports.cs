@@ -146,7 +146,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
     {
         while (_waiting.Count > 0 && _inFlight.Count < options.MaxWritesInFlight)
         {
-            DateTimeOffset due = _oldest + options.StatusBatchDelay;
+            DateTimeOffset due = _oldest + DispatcherOptions.StatusBatchDelay;
             if (_inFlight.Count > 0 && now < due && _waiting.Count < options.MaxWriteItems)
             {
                 NextTimer = due;
@@ -168,7 +168,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
         var batch = new List<StatusWrite>();
         int bytes = 0;
         while (_waiting.TryPeek(out StatusWrite? next)
-            && (batch.Count == 0 || (batch.Count < options.MaxWriteItems && bytes + next.Size <= options.MaxWriteBytes)))
+            && (batch.Count == 0 || (batch.Count < options.MaxWriteItems && bytes + next.Size <= DispatcherOptions.MaxWriteBytes)))
         {
             batch.Add(_waiting.Dequeue());
             bytes += next.Size;

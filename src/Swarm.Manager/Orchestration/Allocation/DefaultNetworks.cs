@@ -43,7 +43,6 @@ public sealed class DefaultNetworks : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         if (_mustCheck
             && context.Head.Count<Cluster>() > 0
             && !context.Head.All<Network>().Any(IsPredefined)

@@ -77,7 +77,6 @@ public sealed partial class TaskAllocator : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         Cluster? cluster = context.Head.GetByName<Cluster>(SwarmDefaults.ClusterName);
         _networks.Subnets.Configure(cluster);
         _ports.Configure(cluster);
@@ -132,7 +131,6 @@ public sealed partial class TaskAllocator : IController
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         switch (change.Subject)
         {
             case ApiTask:
@@ -165,7 +163,6 @@ public sealed partial class TaskAllocator : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_stopping.TryTakeDue(context.Now, out string? id))
         {
             _networks.SetTask(id, null);

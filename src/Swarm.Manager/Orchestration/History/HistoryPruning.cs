@@ -37,7 +37,6 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_services.TryPeek(out string? id))
         {
             foreach (Resource old in FindExcess(context.Head, id))

@@ -31,7 +31,6 @@ public sealed class JobScheduler : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<Service>(Enqueue);
     }
 
@@ -51,7 +50,6 @@ public sealed class JobScheduler : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_due.TryTakeDue(context.Now, out string? due))
         {
             _work.Add(due);

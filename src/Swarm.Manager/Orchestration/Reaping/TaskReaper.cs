@@ -36,7 +36,6 @@ public sealed class TaskReaper : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         _limit = LimitOf(context.Head);
         context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
     }
@@ -44,7 +43,6 @@ public sealed class TaskReaper : IController
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         if (change.New is ApiTask task)
         {
             Enqueue(task, head, change.Action == ChangeAction.Create);
@@ -70,7 +68,6 @@ public sealed class TaskReaper : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_deletable.TryPeek(out string? id))
         {
             if (context.Head.Get<ApiTask>(id) is { } task && CanDelete(task, context.Head) && !context.TryUpdateOrSkip(task, tx => tx.Remove<ApiTask>(id)))

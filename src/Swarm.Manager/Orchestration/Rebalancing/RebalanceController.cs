@@ -49,7 +49,6 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_active is { } status)
         {
             if (Decide(status, context.Head, context.Now, out DateTimeOffset? due) is not { } write)

@@ -40,7 +40,6 @@ public sealed class BlacklistPruning : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         foreach (string id in context.DueTimers)
         {
             _work.Add(id[TimerKey.Length..]);

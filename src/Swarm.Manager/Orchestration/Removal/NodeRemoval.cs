@@ -26,14 +26,12 @@ public sealed class NodeRemoval : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
     }
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         if (change is { Action: ChangeAction.Remove, Old: Node node })
         {
             foreach (ApiTask task in head.TasksByNode(node.Id))
@@ -50,7 +48,6 @@ public sealed class NodeRemoval : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_work.TryPeek(out string? id))
         {
             if (context.Head.Get<ApiTask>(id) is { } task && IsLost(task, context.Head) && !context.TryUpdateOrSkip(task, tx => Orphan(tx, task)))

@@ -21,7 +21,6 @@ public sealed class ServiceRemoval : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
     }
 
@@ -41,7 +40,6 @@ public sealed class ServiceRemoval : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (true)
         {
             while (_tasks.TryPeek(out string? id))

@@ -43,7 +43,6 @@ internal sealed class UnusedNodeRemoval : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         foreach (string id in context.DueTimers)
         {
             _work.Add(id);

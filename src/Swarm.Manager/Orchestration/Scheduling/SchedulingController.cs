@@ -42,7 +42,6 @@ public sealed class SchedulingController : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<Node>(NodeChanged);
         context.ForEach<Volume>(_queue.VolumeChanged);
         context.ForEach<ApiTask>(task => Enqueue(task, context.Now));
@@ -80,7 +79,6 @@ public sealed class SchedulingController : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         if (_plugins.TakeDifference() is { } difference)
         {
             context.ReportError(new SwarmException(SwarmErrorCode.FailedPrecondition, difference));

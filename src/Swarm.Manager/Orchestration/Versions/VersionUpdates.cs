@@ -47,7 +47,6 @@ internal sealed class VersionUpdates : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         foreach (string id in context.DueTimers)
         {
             _services.Add(id);

@@ -30,7 +30,6 @@ public sealed class VolumeController : IController
     /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         context.ForEach<Volume>(volume => Enqueue(volume, null));
         context.ForEach<ApiTask>(Enqueue);
     }
@@ -38,7 +37,6 @@ public sealed class VolumeController : IController
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         switch (change.Subject)
         {
             case Volume when change.New is Volume volume:
@@ -61,7 +59,6 @@ public sealed class VolumeController : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_drained.TryPeek(out string? id))
         {
             if (context.Head.Get<Volume>(id) is { Spec.Availability: Availability.Drain } volume && !Drain(context, volume))

@@ -11,7 +11,6 @@ internal static class ControllerInitExtensions
     public static void ForEach<T>(this IControllerInitContext context, Action<T> take)
         where T : class, IStoreObject
     {
-        ArgumentNullException.ThrowIfNull(context);
         foreach (T stored in context.Head.All<T>())
         {
             try
