@@ -24,7 +24,7 @@ internal static class NetworkContent
     {
         bool isIngress = network.IsIngress();
         IEnumerable<Service> users = isIngress
-            ? state.All<Service>().Where(static s => NetworkUse.NeedsIngress(s.Spec?.Endpoint))
+            ? state.All<Service>().Where(static s => NetworkUsers.NeedsIngress(s.Spec?.Endpoint))
             : state.ServicesByNetwork(network.Id);
         var services = new SortedDictionary<string, DockerNetworkService>(StringComparer.Ordinal);
         foreach (Service service in users)

@@ -47,7 +47,7 @@ internal static class NetworkRoutes
             {
                 own.Add(network.Id);
                 DockerNetworkResource resource = NetworkMapping.ToDocker(network);
-                if (Matches(resource, filters) && (isUnused is null || isUnused == (NetworkUse.FindUser(state, network.Id) is null)))
+                if (Matches(resource, filters) && (isUnused is null || isUnused == (NetworkUsers.FindUser(state, network.Id) is null)))
                 {
                     networks.Add(EngineJson.ToElement(resource));
                 }
@@ -146,7 +146,7 @@ internal static class NetworkRoutes
         List<string> removed = [];
         DateTimeOffset? until = filters["until"].Count == 0 ? null : UnixTime.ParseUntil(filters["until"][0], request.Get<TimeProvider>());
         foreach (Network network in ClusterObjects.InOrder(state?.All<Network>() ?? []).Where(n =>
-            !IsPredefined(n) && !n.IsIngress() && NetworkUse.FindUser(state!, n.Id) is null
+            !IsPredefined(n) && !n.IsIngress() && NetworkUsers.FindUser(state!, n.Id) is null
             && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
             && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
             && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)))

@@ -25,7 +25,7 @@ internal static class RestoreObjects
         {
             // A cluster has only one ingress network, and no service refers to its id.
             return o is Network network && network.IsIngress()
-                && NetworkUse.FindIngress(state) is { } ingress && NetworkUse.FindUser(state, ingress.Id) is not null;
+                && NetworkUsers.FindIngress(state) is { } ingress && NetworkUsers.FindUser(state, ingress.Id) is not null;
         }
 
         return WithoutClusterState(stored).Equals(WithoutClusterState(o))
@@ -48,8 +48,8 @@ internal static class RestoreObjects
             return null;
         }
 
-        Network? own = network.IsIngress() ? NetworkUse.FindIngress(state) : state.GetByName<Network>(network.Spec.Annotations.Name);
-        return own is not null && own.Id != network.Id && DefaultNetworks.IsDefault(own) && NetworkUse.FindUser(state, own.Id) is null
+        Network? own = network.IsIngress() ? NetworkUsers.FindIngress(state) : state.GetByName<Network>(network.Spec.Annotations.Name);
+        return own is not null && own.Id != network.Id && DefaultNetworks.IsDefault(own) && NetworkUsers.FindUser(state, own.Id) is null
             ? own
             : null;
     }

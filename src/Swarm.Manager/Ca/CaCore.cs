@@ -16,7 +16,7 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 {
     private readonly TimerQueue<string> _retries = new();
     private readonly TimerQueue<long> _waitLimits = new();
-    private readonly MarkedSet<string> _unsigned = new();
+    private readonly InsertionOrderSet<string> _unsigned = new();
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private readonly SortedDictionary<long, string> _waiters = [];
     private readonly Dictionary<string, List<long>> _waitersByNode = new(StringComparer.Ordinal);

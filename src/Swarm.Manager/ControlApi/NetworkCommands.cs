@@ -21,7 +21,7 @@ internal static class NetworkCommands
     public static string Create(IStoreTransaction tx, NetworkSpec spec)
     {
         RequestedObjects.RequireFreeName<Network>(tx, spec.Annotations.Name);
-        if (spec.Ingress && NetworkUse.FindIngress(tx) is { } ingress)
+        if (spec.Ingress && NetworkUsers.FindIngress(tx) is { } ingress)
         {
             throw ControlRules.NetworkIngressPresent.Rejection(ingress.Id);
         }
@@ -45,7 +45,7 @@ internal static class NetworkCommands
         Annotations? annotations = network.Spec?.Annotations;
         ControlRules.NetworkPredefined.Require(!IsPredefined(network), network.Id, annotations?.Name);
         string name = annotations is { Name.Length: > 0 } ? annotations.Name : network.Id;
-        switch (NetworkUse.FindUser(tx, network.Id))
+        switch (NetworkUsers.FindUser(tx, network.Id))
         {
             case Service service when network.IsIngress():
                 throw ControlRules.NetworkIngressInUse.Rejection(service.Id, service.Spec?.Annotations?.Name);

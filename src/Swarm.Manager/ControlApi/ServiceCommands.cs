@@ -49,7 +49,7 @@ internal static class ServiceCommands
         ControlRules.ServiceNetworksMoved.Require(
             resolved.Networks.Equals(stored.Spec.Networks) || !resolved.Task.Networks.Equals(stored.Spec.Task.Networks));
 #pragma warning restore CS0612
-        Service updated = ServiceHistory.ChangeSpec(tx, stored, resolved);
+        Service updated = RevisionHistory.ChangeSpec(tx, stored, resolved);
         updated.JobStatus = GetJobStatus(tx, stored, resolved);
         return updated;
     }
@@ -71,7 +71,7 @@ internal static class ServiceCommands
     /// <returns>The changed service. The caller must write it. Null if the service already has this revision.</returns>
     public static Service? RollBack(IStoreTransaction tx, Service stored, ulong number)
     {
-        IReadOnlyList<ServiceRevision> history = ServiceHistory.StoreAll(tx, stored);
+        IReadOnlyList<ServiceRevision> history = RevisionHistory.StoreAll(tx, stored);
         ServiceRevision? revision = history.FirstOrDefault(r => r.Number == number);
         ControlRules.ServiceRevision.Require(
             revision is not null,

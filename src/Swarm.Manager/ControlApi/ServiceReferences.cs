@@ -84,7 +84,7 @@ internal static class ServiceReferences
     {
         NetworkAttachmentConfig? host = Array.Find(networks, n => state.Get<Network>(n.Target)?.GetDriver() == NetworkObjects.Host);
         ControlRules.NetworkHost.Require(
-            host is null || (networks.Length == 1 && !NetworkUse.NeedsIngress(spec.Endpoint)), NameOf(state, host));
+            host is null || (networks.Length == 1 && !NetworkUsers.NeedsIngress(spec.Endpoint)), NameOf(state, host));
     }
 
     private static string? NameOf(IStoreReader state, NetworkAttachmentConfig? attachment) =>
@@ -92,12 +92,12 @@ internal static class ServiceReferences
 
     private static void Ports(IStoreReader state, ServiceSpec spec, string serviceId)
     {
-        ControlRules.PortIngressNetwork.Require(!NetworkUse.NeedsIngress(spec.Endpoint) || NetworkUse.FindIngress(state) is not null);
+        ControlRules.PortIngressNetwork.Require(!NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null);
         uint tunnels = DataPath.GetPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
         foreach (PortConfig port in spec.Endpoint?.Ports ?? [])
         {
             ControlRules.PortDataPath.Require(port.Protocol != PortConfig.Types.Protocol.Udp || port.PublishedPort != tunnels, tunnels);
-            if (PortUse.FindUser(state, port, serviceId) is { } other)
+            if (PortUsers.FindUser(state, port, serviceId) is { } other)
             {
                 throw ControlRules.PortTaken.Rejection(
                     port.PublishedPort,

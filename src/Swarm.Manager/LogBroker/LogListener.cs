@@ -14,7 +14,7 @@ internal sealed class LogListener(long stream, string nodeId)
     public bool Busy { get; set; }
 
     /// <summary>The ids of subscriptions whose start or end must be sent to the node.</summary>
-    public MarkedSet<string> PendingNotifications { get; } = new();
+    public InsertionOrderSet<string> PendingNotifications { get; } = new();
 
     /// <summary>The ids of subscriptions that the node has received and that have not ended.</summary>
     public HashSet<string> Notified { get; } = new(StringComparer.Ordinal);

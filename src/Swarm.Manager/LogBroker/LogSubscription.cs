@@ -70,7 +70,7 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     public SortedDictionary<string, LogNode> Nodes { get; } = new(StringComparer.Ordinal);
 
     /// <summary>The publishers that wait because the buffer is full.</summary>
-    public MarkedSet<long> Blocked { get; } = new();
+    public InsertionOrderSet<long> Blocked { get; } = new();
 
     /// <summary>True while a message to the reader is being written.</summary>
     public bool Busy { get; set; }

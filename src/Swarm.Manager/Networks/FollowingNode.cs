@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// <param name="stream">The number of its stream. 0 if the node must still connect.</param>
 internal sealed class FollowingNode(string id, long stream)
 {
-    private readonly MarkedSet<NetworkItemKey> _marked = new();
+    private readonly InsertionOrderSet<NetworkItemKey> _marked = new();
 
     // The networks whose items are not sent completely yet, and the last item of the first of them that was sent. So the first state needs
     // no marks.
@@ -75,7 +75,7 @@ internal sealed class FollowingNode(string id, long stream)
     /// <param name="drains">The tasks that will stop.</param>
     /// <param name="maxBytes">The maximum size of the changes in bytes. The message contains at least one change, if there is any.</param>
     /// <param name="now">The current time.</param>
-    public EncodedNetworkChanges TakeMessage(NetworkContent content, IStoreReader view, TaskDrains drains, int maxBytes, DateTimeOffset now)
+    public EncodedNetworkChanges TakeMessage(NetworkItemIndex content, IStoreReader view, TaskDrains drains, int maxBytes, DateTimeOffset now)
     {
         var page = new Page(maxBytes);
         TakeState(content, drains, page);
@@ -96,7 +96,7 @@ internal sealed class FollowingNode(string id, long stream)
         _drainingInFlight.Clear();
     }
 
-    private void TakeState(NetworkContent content, TaskDrains drains, Page page)
+    private void TakeState(NetworkItemIndex content, TaskDrains drains, Page page)
     {
         while (page.HasSpace && _unsentNetworks.TryPeek(out string? network))
         {
@@ -117,7 +117,7 @@ internal sealed class FollowingNode(string id, long stream)
         }
     }
 
-    private ByteString Encode(NetworkItemKey key, NetworkContent content, IStoreReader view, TaskDrains drains) =>
+    private ByteString Encode(NetworkItemKey key, NetworkItemIndex content, IStoreReader view, TaskDrains drains) =>
         key.Kind == ItemKind.Network ? EncodeNetwork(key, view)
         : content.Get(key) is { } item && item.Networks.Any(Networks.Contains) ? Encode(key, item, drains)
         : NetworkItem.EncodeRemoval(key);

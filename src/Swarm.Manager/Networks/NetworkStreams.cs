@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// </summary>
 /// <param name="options">Settings. They must be valid.</param>
 /// <param name="content">All items. The owner changes them before it calls this class.</param>
-internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkContent content)
+internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIndex content)
 {
     // Connected nodes, and nodes that must still connect.
     private readonly SortedDictionary<string, FollowingNode> _nodes = new(StringComparer.Ordinal);
@@ -23,7 +23,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkConten
 
     // The key of a timer is the node id: the next message of a connected node, or the end of the time to connect.
     private readonly TimerQueue<string> _timers = new();
-    private readonly MarkedSet<string> _markedNodes = new();
+    private readonly InsertionOrderSet<string> _markedNodes = new();
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;

@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed class NetworksCore : IReactorCore
 {
-    private readonly NetworkContent _content = new();
+    private readonly NetworkItemIndex _content = new();
     private readonly NetworkStreams _streams;
 
     // The tasks that nodes reported as stopping → the node.

@@ -124,7 +124,7 @@ public abstract class ServiceOrchestrator : IController
     private protected abstract IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key);
 
     /// <summary>Decides the next change of a slot.</summary>
-    private protected abstract SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now);
+    private protected abstract SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now);
 
     /// <summary>Whether an update may replace the task of a slot now.</summary>
     private protected virtual bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => true;
@@ -315,7 +315,7 @@ public abstract class ServiceOrchestrator : IController
     private bool TryReconcileSlot(IControllerContext context, ServiceEntry entry, SlotKey key)
     {
         SlotTasks slot = ReadSlot(context.Head, entry.Service.Id, key);
-        SlotStep step = Plan(entry, key, slot, context.Head, context.Now);
+        SlotDecision step = Plan(entry, key, slot, context.Head, context.Now);
         if (step.Write is not null)
         {
             try

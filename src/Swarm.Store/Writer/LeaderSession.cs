@@ -12,7 +12,7 @@ namespace Swarm.Store.Writer;
 /// </summary>
 internal sealed class LeaderSession
 {
-    private readonly Queue<LogEntry> _inFlight = new();
+    private readonly Queue<PendingEntry> _inFlight = new();
     private readonly List<ControllerSlot> _controllers = [];
     private readonly List<WriterOutput> _outputs;
     private readonly CoreCounters _counters;
@@ -22,8 +22,8 @@ internal sealed class LeaderSession
     private readonly ulong _seed;
     private StoreView _committed;
     private Timestamp _now = new();
-    private LogEntry _entry;
-    private LogEntry? _lastInFlight;
+    private PendingEntry _entry;
+    private PendingEntry? _lastInFlight;
     private ulong _commandNumber;
     private bool _inTurn;
     private int _commandsLeft;
@@ -179,9 +179,9 @@ internal sealed class LeaderSession
 
     /// <summary>Processes the next committed entry of the log.</summary>
     /// <returns>The entry, if it is the next entry that this session proposed. Otherwise null.</returns>
-    public LogEntry? Commit(ulong index, ulong term)
+    public PendingEntry? Commit(ulong index, ulong term)
     {
-        if (term != Term || !_inFlight.TryPeek(out LogEntry? entry) || entry.Index != index)
+        if (term != Term || !_inFlight.TryPeek(out PendingEntry? entry) || entry.Index != index)
         {
             return null;
         }
@@ -207,7 +207,7 @@ internal sealed class LeaderSession
     /// <summary>Fails all commands that still wait for a result.</summary>
     public void End()
     {
-        foreach (LogEntry entry in _inFlight)
+        foreach (PendingEntry entry in _inFlight)
         {
             _outputs.AddRange(entry.Replies.Select(r => r.OnLeadershipLost(proposed: true)));
         }
@@ -363,7 +363,7 @@ internal sealed class LeaderSession
             return false;
         }
 
-        LogEntry entry = _entry;
+        PendingEntry entry = _entry;
         StoreRoot after = _head.BeginEntry(entry.Index + 1);
         StoreProposal proposal = entry.Complete(Term, after, payload);
         if (Options.VerifyEntries && proposal.Request is { } request)

@@ -205,7 +205,7 @@ internal sealed class WriterCore
         }
     }
 
-    private void ApplyOwnEntry(LogEntry own)
+    private void ApplyOwnEntry(PendingEntry own)
     {
         foreach (StoreChange change in own.Changes)
         {

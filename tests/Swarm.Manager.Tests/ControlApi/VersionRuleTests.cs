@@ -101,12 +101,12 @@ public sealed class VersionRuleTests
         Assert.Equal((first.Spec, first.SpecVersion), (back.Spec, back.SpecVersion));
         Assert.Equal((third.Spec, third.SpecVersion), (back.PreviousSpec, back.PreviousSpecVersion));
         Assert.Equal(UpdateStatus.Types.UpdateState.RollbackStarted, back.UpdateStatus.State);
-        Assert.Equal([2UL, 7, 8], ServiceHistory.Read(harness.State, back).Select(static r => r.Spec.Replicated.Replicas));
+        Assert.Equal([2UL, 7, 8], RevisionHistory.Read(harness.State, back).Select(static r => r.Spec.Replicated.Replicas));
 
         // The service already has this revision.
         Assert.Equal(back, await RollBackAsync(harness, back, 1));
         Service fourth = (await harness.UpdateServiceAsync(back, static s => s.Replicated.Replicas = 9)).Service;
-        Assert.Equal([1UL, 2, 3, 4], ServiceHistory.Read(harness.State, fourth).Select(static r => r.Number));
+        Assert.Equal([1UL, 2, 3, 4], RevisionHistory.Read(harness.State, fourth).Select(static r => r.Number));
     }
 
     [Fact]
@@ -135,7 +135,7 @@ public sealed class VersionRuleTests
             s.Task.Container.PullOptions.RegistryAuth = "new";
         })).Service;
 
-        Assert.All(ServiceHistory.Read(harness.State, second), static r => Assert.Null(r.Spec.Task.Container.PullOptions));
+        Assert.All(RevisionHistory.Read(harness.State, second), static r => Assert.Null(r.Spec.Task.Container.PullOptions));
         Service back = await RollBackAsync(harness, second, 1);
         Assert.Equal(("nginx", "new"), (back.Spec.Task.Container.Image, back.Spec.Task.Container.PullOptions.RegistryAuth));
     }

@@ -30,7 +30,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Allocator_MissingNetwork_TaskStaysNewAndSaysWhy(bool network, string reason)
     {
         _world.AddNodes(1);
-        _world.Do(static tx => tx.Remove<Network>(NetworkUse.FindIngress(tx)!.Id));
+        _world.Do(static tx => tx.Remove<Network>(NetworkUsers.FindIngress(tx)!.Id));
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, s =>
         {
             if (network)

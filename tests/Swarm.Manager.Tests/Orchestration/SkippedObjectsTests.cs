@@ -101,9 +101,9 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
         private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
             head.TasksBySlot(serviceId, key.Slot);
 
-        private protected override SlotStep Plan(
+        private protected override SlotDecision Plan(
             ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
-            Sound(entry.Service, defects.Plan) ? SlotPlanner.Plan(entry.Service, key, slot, true, head, now, Options) : SlotStep.Nothing;
+            Sound(entry.Service, defects.Plan) ? SlotPlanner.Plan(entry.Service, key, slot, true, head, now, Options) : SlotDecision.Nothing;
 
         private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)
         {

@@ -136,7 +136,7 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     {
         List<ApiTask> running = world.Running("svc-web");
         Assert.True(running.Count == 3 && running.All(static t => SecretOf(t) == "password-2"), $"{where}: a task has the old secret");
-        IReadOnlyList<ServiceRevision> history = ServiceHistory.Read(world.View, world.Service("svc-web"));
+        IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(world.View, world.Service("svc-web"));
         Assert.True(history.Count == 2, $"{where}: the history has {history.Count} specs");
     });
 
@@ -184,6 +184,6 @@ public sealed class VersionUpdateTests : IAsyncDisposable
     private void Update(string id, Func<ServiceSpec, ServiceSpec> change) => _world.Do(tx =>
     {
         Service service = tx.Get<Service>(id)!;
-        tx.Update(ServiceHistory.ChangeSpec(tx, service, change(service.Spec)));
+        tx.Update(RevisionHistory.ChangeSpec(tx, service, change(service.Spec)));
     });
 }

@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 internal sealed partial class AssignmentSet
 {
     private readonly Dictionary<string, AssignmentChange> _sentVolumes = new(StringComparer.Ordinal);
-    private readonly MarkedSet<string> _markedVolumes = new();
+    private readonly InsertionOrderSet<string> _markedVolumes = new();
 
     /// <summary>Marks a volume that is or was on this node, because it may have changed.</summary>
     public void MarkVolume(string volumeId) => _markedVolumes.Add(volumeId);

@@ -23,8 +23,8 @@ internal sealed partial class AssignmentSet(string nodeId, DriverSecrets? secret
     // The key is the id of a task or a volume.
     private readonly Dictionary<string, IReadOnlyList<DependencyKey>> _dependenciesByTask = new(StringComparer.Ordinal);
     private readonly Dictionary<DependencyKey, int> _useCounts = [];
-    private readonly MarkedSet<string> _markedTasks = new();
-    private readonly MarkedSet<DependencyKey> _markedDependencies = new();
+    private readonly InsertionOrderSet<string> _markedTasks = new();
+    private readonly InsertionOrderSet<DependencyKey> _markedDependencies = new();
 
     /// <summary>The number of objects that may have changed.</summary>
     public int MarkedCount => _markedTasks.Count + _markedDependencies.Count + _markedVolumes.Count;

@@ -25,7 +25,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     private readonly TimerQueue<string> _timers = new();
 
     // Nodes with new marks since the last flush. So a change causes no work for other nodes.
-    private readonly MarkedSet<string> _markedNodes = new();
+    private readonly InsertionOrderSet<string> _markedNodes = new();
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;

@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Orchestration.Allocation;
 
 /// <summary>Finds the networks of an object, and chooses its addresses. Changes nothing that is stored.</summary>
-internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting, Choices choices)
+internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting, ChosenNumbers choices)
 {
     private static readonly bool[] Families = [false, true];
 
@@ -21,7 +21,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
         IStoreReader head,
         bool needsIngress,
         IReadOnlyList<NetworkAttachmentConfig> requested,
-        List<(NetworkEntry Entry, NetworkAttachmentConfig? Config)> found)
+        List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)> found)
     {
         if (needsIngress)
         {
@@ -50,10 +50,10 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
             }
         }
 
-        NetworkEntry? missing = found.Find(static f => !f.Entry.IsAllocated).Entry;
+        AllocatedNetwork? missing = found.Find(static f => !f.Entry.IsAllocated).Entry;
         return missing is null ? null : new Shortage(
             missing.Id,
-            waiting.Find(new Owner(ObjectKind.Network, missing.Id))?.Message ?? $"network {missing.Name} has no addresses yet");
+            waiting.Find(new NumberOwner(ObjectKind.Network, missing.Id))?.Message ?? $"network {missing.Name} has no addresses yet");
     }
 
     /// <summary>Chooses one address of each family that the network has.</summary>
@@ -65,7 +65,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
     /// <param name="chosen">Receives the addresses, IPv4 first, for example <c>10.0.1.5/24</c>.</param>
     /// <returns>The reason why the object must wait. Null if it gets all addresses.</returns>
     public Shortage? Choose(
-        NetworkEntry entry, Owner owner, IReadOnlyList<string> requested, int reserve, string key, List<string> chosen)
+        AllocatedNetwork entry, NumberOwner owner, IReadOnlyList<string> requested, int reserve, string key, List<string> chosen)
     {
         for (int i = 0; i < requested.Count; i++)
         {
@@ -93,7 +93,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
         return null;
     }
 
-    private string? Next(NetworkEntry entry, bool isIPv6)
+    private string? Next(AllocatedNetwork entry, bool isIPv6)
     {
         foreach (Subnet subnet in entry.Subnets)
         {
@@ -106,7 +106,7 @@ internal sealed class AddressPlanner(NetworkIndex networks, WaitingList waiting,
         return null;
     }
 
-    private Shortage? Take(NetworkEntry entry, Owner owner, string address, List<string> chosen)
+    private Shortage? Take(AllocatedNetwork entry, NumberOwner owner, string address, List<string> chosen)
     {
         string key = NetworkIndex.AddressKey(entry.Id, address);
         if (!Subnet.TryFind(entry.Subnets, address, out Subnet? subnet, out UInt128 number))

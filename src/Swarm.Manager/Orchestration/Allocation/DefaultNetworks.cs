@@ -61,7 +61,7 @@ public sealed class DefaultNetworks : IController
     // The ingress network is the first one, so it gets the first address range. SwarmKit creates the same specs.
     private static void Create(IStoreTransaction tx)
     {
-        if (NetworkUse.FindIngress(tx) is null)
+        if (NetworkUsers.FindIngress(tx) is null)
         {
             Add(tx, new NetworkSpec
             {

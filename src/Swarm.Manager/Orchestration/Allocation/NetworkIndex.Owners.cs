@@ -67,7 +67,7 @@ internal sealed partial class NetworkIndex
             return;
         }
 
-        var owner = new Owner(ObjectKind.Task, id);
+        var owner = new NumberOwner(ObjectKind.Task, id);
         foreach (NetworkAttachment attachment in task?.Networks ?? [])
         {
             if (GetOrLoad(attachment) is { } entry)
@@ -111,7 +111,7 @@ internal sealed partial class NetworkIndex
             return;
         }
 
-        var owner = new Owner(ObjectKind.Node, (node ?? before)!.Id);
+        var owner = new NumberOwner(ObjectKind.Node, (node ?? before)!.Id);
         foreach (NetworkAttachment attachment in node?.Attachments ?? [])
         {
             if (GetOrLoad(attachment) is { } entry)
@@ -144,7 +144,7 @@ internal sealed partial class NetworkIndex
             return;
         }
 
-        var owner = new Owner(ObjectKind.Service, (service ?? before)!.Id);
+        var owner = new NumberOwner(ObjectKind.Service, (service ?? before)!.Id);
         foreach (Endpoint.Types.VirtualIP ip in service?.Endpoint?.VirtualIps ?? [])
         {
             if (Find(ip.NetworkId) is { } entry)
@@ -175,7 +175,7 @@ internal sealed partial class NetworkIndex
         return false;
     }
 
-    private void Claim(NetworkEntry entry, IReadOnlyList<string> addresses, Owner owner)
+    private void Claim(AllocatedNetwork entry, IReadOnlyList<string> addresses, NumberOwner owner)
     {
         for (int i = 0; i < addresses.Count; i++)
         {
@@ -188,11 +188,11 @@ internal sealed partial class NetworkIndex
 
         if (entry.CheckUsage())
         {
-            enqueue(new Owner(ObjectKind.Network, entry.Id));
+            enqueue(new NumberOwner(ObjectKind.Network, entry.Id));
         }
     }
 
-    private void Release(NetworkEntry entry, IReadOnlyList<string> addresses, Owner owner, RepeatedField<NetworkAttachment>? kept)
+    private void Release(AllocatedNetwork entry, IReadOnlyList<string> addresses, NumberOwner owner, RepeatedField<NetworkAttachment>? kept)
     {
         for (int i = 0; i < addresses.Count; i++)
         {
@@ -209,7 +209,7 @@ internal sealed partial class NetworkIndex
         RemoveIfUnused(entry);
     }
 
-    private void Signal(NetworkEntry entry)
+    private void Signal(AllocatedNetwork entry)
     {
         if (waiting.Count > 0)
         {
@@ -237,6 +237,6 @@ internal sealed partial class NetworkIndex
             _needs.Remove(nodeId);
         }
 
-        enqueue(new Owner(ObjectKind.Node, nodeId));
+        enqueue(new NumberOwner(ObjectKind.Node, nodeId));
     }
 }

@@ -12,7 +12,7 @@ namespace Swarm.Orchestration.Allocation;
 /// </summary>
 /// <param name="waiting">Gets a signal for each change that can help waiting objects.</param>
 /// <param name="enqueue">Called for an object that must be checked: it needs another network, or another object owns its address.</param>
-internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> enqueue)
+internal sealed partial class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqueue)
 {
     /// <summary>The key of objects that wait for an address range or a VXLAN number.</summary>
     public const string AnyNetwork = "networks";
@@ -20,7 +20,7 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
     // Windows does not support VXLAN numbers that are also numbers of VLANs. So automatic numbers start after the last VLAN.
     private const uint FirstVxlanId = 4096;
 
-    private readonly SortedDictionary<string, NetworkEntry> _entries = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, AllocatedNetwork> _entries = new(StringComparer.Ordinal);
 
     /// <summary>The creation time of the object that is read at the start of a term. Null after the start.</summary>
     public DateTimeOffset? CreatedAt { get; set; }
@@ -30,14 +30,14 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
     public NumberPool VxlanIds { get; } = new(24, FirstVxlanId, NetworkObjects.MaxVxlanId);
 
     /// <summary>The network for published ports. Null if there is none.</summary>
-    public NetworkEntry? Ingress { get; private set; }
+    public AllocatedNetwork? Ingress { get; private set; }
 
-    public NetworkEntry? Find(string id) => _entries.GetValueOrDefault(id);
+    public AllocatedNetwork? Find(string id) => _entries.GetValueOrDefault(id);
 
     /// <summary>Adds or changes a network. Returns true if it got other addresses.</summary>
     public bool SetNetwork(Network network)
     {
-        NetworkEntry entry = GetOrAdd(network.Id);
+        AllocatedNetwork entry = GetOrAdd(network.Id);
         Network? before = entry.Network;
         entry.Network = network;
         Ingress ??= network.IsIngress() ? entry : null;
@@ -73,7 +73,7 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
 
         foreach (string nodeId in entry.AttachedNodes)
         {
-            enqueue(new Owner(ObjectKind.Node, nodeId));
+            enqueue(new NumberOwner(ObjectKind.Node, nodeId));
         }
 
         RemoveIfUnused(entry);
@@ -96,18 +96,18 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
     private static bool IsRequested(AddressRange range, Network network) =>
         network.Spec?.Ipam?.Configs.Any(c => AddressRange.TryParse(c.Subnet) == range) ?? false;
 
-    private NetworkEntry GetOrAdd(string id)
+    private AllocatedNetwork GetOrAdd(string id)
     {
-        if (!_entries.TryGetValue(id, out NetworkEntry? entry))
+        if (!_entries.TryGetValue(id, out AllocatedNetwork? entry))
         {
-            _entries.Add(id, entry = new NetworkEntry(id));
+            _entries.Add(id, entry = new AllocatedNetwork(id));
         }
 
         return entry;
     }
 
     // Attachments contain the complete network. So a new leader knows the addresses of a removed network whose tasks have not stopped.
-    private NetworkEntry? GetOrLoad(NetworkAttachment attachment)
+    private AllocatedNetwork? GetOrLoad(NetworkAttachment attachment)
     {
         if (attachment.Network is not { Id.Length: > 0 } network || network.IsNodeLocal())
         {
@@ -119,12 +119,12 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
             return known;
         }
 
-        NetworkEntry entry = GetOrAdd(network.Id);
+        AllocatedNetwork entry = GetOrAdd(network.Id);
         Load(entry, network);
         return entry;
     }
 
-    private void Load(NetworkEntry entry, Network network)
+    private void Load(AllocatedNetwork entry, Network network)
     {
         entry.Subnets = Subnet.Create(network);
         bool hasConflict = false;
@@ -135,7 +135,7 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
         }
 
         entry.VxlanIds = network.IsNodeLocal() ? [] : [.. ReadVxlanIds(network)];
-        var owner = new Owner(ObjectKind.Network, entry.Id);
+        var owner = new NumberOwner(ObjectKind.Network, entry.Id);
         foreach (uint id in entry.VxlanIds)
         {
             hasConflict |= !VxlanIds.Claim(id, owner, CreatedAt);
@@ -148,7 +148,7 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
         }
     }
 
-    private void Unload(NetworkEntry entry)
+    private void Unload(AllocatedNetwork entry)
     {
         foreach (Subnet subnet in entry.Subnets)
         {
@@ -157,7 +157,7 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
 
         foreach (uint id in entry.VxlanIds)
         {
-            VxlanIds.Release(id, new Owner(ObjectKind.Network, entry.Id));
+            VxlanIds.Release(id, new NumberOwner(ObjectKind.Network, entry.Id));
         }
 
         if (entry.Subnets.Count + entry.VxlanIds.Count > 0)
@@ -167,7 +167,7 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<Owner> en
         }
     }
 
-    private void RemoveIfUnused(NetworkEntry entry)
+    private void RemoveIfUnused(AllocatedNetwork entry)
     {
         if (entry is { Network: null, IsUsed: false })
         {

@@ -9,7 +9,7 @@ using AddressFamily = Swarm.Api.IPAMConfig.Types.AddressFamily;
 namespace Swarm.Orchestration.Allocation;
 
 /// <summary>Gives networks their address ranges, gateways and VXLAN numbers. Stores them in the same form as SwarmKit.</summary>
-internal sealed class NetworkPlanner(NetworkIndex networks, Choices choices)
+internal sealed class NetworkPlanner(NetworkIndex networks, ChosenNumbers choices)
 {
     /// <summary>Decides the next step for a network.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
@@ -108,7 +108,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, Choices choices)
     private static AllocationStep Write(Network network, IPAMOptions ipam, Driver state) =>
         new(network, tx => tx.Update(network.WithIpam(ipam).WithDriverState(state)));
 
-    private static AllocationStep Wait(Network network, NetworkEntry entry, string problem) =>
+    private static AllocationStep Wait(Network network, AllocatedNetwork entry, string problem) =>
         new(network, Shortage: new Shortage(NetworkIndex.AnyNetwork, $"network {entry.Name} cannot be used: {problem}"));
 
     private string? PlanVxlanIds(string networkId, string requested, int count, List<uint> chosen)
@@ -145,7 +145,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, Choices choices)
     }
 
     // Replaces each element of the list by a copy with its range and gateway.
-    private string? PlanRanges(NetworkEntry entry, List<IPAMConfig> configs, uint vxlanId, IStoreReader head)
+    private string? PlanRanges(AllocatedNetwork entry, List<IPAMConfig> configs, uint vxlanId, IStoreReader head)
     {
         var reserved = new List<AddressRange>();
         List<AddressRange> own = [.. entry.Subnets.Select(static s => s.Range)];
@@ -186,7 +186,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, Choices choices)
         }
     }
 
-    private string? PlanRange(NetworkEntry entry, IPAMConfig config, uint vxlanId, IStoreReader head, out AddressRange range)
+    private string? PlanRange(AllocatedNetwork entry, IPAMConfig config, uint vxlanId, IStoreReader head, out AddressRange range)
     {
         range = default;
         AddressRange? requested = AddressRange.TryParse(config.Subnet);
@@ -241,7 +241,7 @@ internal sealed class NetworkPlanner(NetworkIndex networks, Choices choices)
         }
     }
 
-    private static string FindOverlap(NetworkEntry entry, AddressRange range, IStoreReader head) => head.All<Network>()
+    private static string FindOverlap(AllocatedNetwork entry, AddressRange range, IStoreReader head) => head.All<Network>()
         .Where(n => n.Id != entry.Id)
         .Where(n => Subnet.Create(n).Any(s => s.Range.Contains(range.IsIPv6, range.First) || range.Contains(s.Range.IsIPv6, s.Range.First)))
         .Select(static n => $"network {n.Spec?.Annotations?.Name}")

@@ -59,7 +59,7 @@ public static class NetworkUsage
         {
             if (Subnet.TryFind(subnets, address, out Subnet? subnet, out UInt128 number))
             {
-                subnet.Numbers.Claim(number, new Owner(o.Kind, o.Id), null);
+                subnet.Numbers.Claim(number, new NumberOwner(o.Kind, o.Id), null);
             }
         }
     }

@@ -27,8 +27,8 @@ internal sealed class NodePlanner(NetworkIndex networks, AddressPlanner addresse
             return default;
         }
 
-        var owner = new Owner(ObjectKind.Node, id);
-        List<NetworkEntry> missing = [.. networks.GetNeeds(id).Select(networks.Find).OfType<NetworkEntry>()];
+        var owner = new NumberOwner(ObjectKind.Node, id);
+        List<AllocatedNetwork> missing = [.. networks.GetNeeds(id).Select(networks.Find).OfType<AllocatedNetwork>()];
         if (NeedsIngress(node, publishesPorts) && networks.Ingress is { } ingress && !missing.Contains(ingress))
         {
             missing.Add(ingress);
@@ -48,7 +48,7 @@ internal sealed class NodePlanner(NetworkIndex networks, AddressPlanner addresse
 
         bool isChanged = attachments.Count != node.Attachments.Count;
         Shortage? shortage = null;
-        foreach (NetworkEntry entry in missing.Where(static e => e.IsAllocated && e.Subnets.Count > 0))
+        foreach (AllocatedNetwork entry in missing.Where(static e => e.IsAllocated && e.Subnets.Count > 0))
         {
             var chosen = new List<string>();
             if (addresses.Choose(entry, owner, [], 0, NetworkIndex.NodesKey(entry.Id), chosen) is { } problem)

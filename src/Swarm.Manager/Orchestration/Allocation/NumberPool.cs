@@ -12,10 +12,10 @@ namespace Swarm.Orchestration.Allocation;
 internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
 {
     private readonly RangeTree _used = new(bits);
-    private readonly Dictionary<UInt128, Owner> _owners = [];
+    private readonly Dictionary<UInt128, NumberOwner> _owners = [];
 
     // More objects with the same number. Only a fault of another manager, or a conflict between users, can cause them.
-    private readonly Dictionary<UInt128, List<Owner>> _rivals = [];
+    private readonly Dictionary<UInt128, List<NumberOwner>> _rivals = [];
     private readonly HashSet<UInt128> _blocked = [];
     private UInt128? _lastGiven;
     private DateTimeOffset _lastGivenAt = DateTimeOffset.MinValue;
@@ -43,25 +43,25 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     public bool IsBlocked(UInt128 number) => _blocked.Contains(number);
 
     /// <summary>Gets the owner of a number. Null if there is none.</summary>
-    public Owner? FindOwner(UInt128 number) => _owners.TryGetValue(number, out Owner found) ? found : null;
+    public NumberOwner? FindOwner(UInt128 number) => _owners.TryGetValue(number, out NumberOwner found) ? found : null;
 
-    public bool IsOwner(UInt128 number, Owner owner) => _owners.TryGetValue(number, out Owner found) && found == owner;
+    public bool IsOwner(UInt128 number, NumberOwner owner) => _owners.TryGetValue(number, out NumberOwner found) && found == owner;
 
     /// <summary>Adds an object that has a number.</summary>
     /// <param name="number">The number.</param>
     /// <param name="owner">The object.</param>
     /// <param name="createdAt">The creation time, if the object is read at the start of a term. Null for a new number.</param>
     /// <returns>False if another object already owns the number.</returns>
-    public bool Claim(UInt128 number, Owner owner, DateTimeOffset? createdAt)
+    public bool Claim(UInt128 number, NumberOwner owner, DateTimeOffset? createdAt)
     {
-        if (_owners.TryGetValue(number, out Owner current))
+        if (_owners.TryGetValue(number, out NumberOwner current))
         {
             if (current == owner)
             {
                 return true;
             }
 
-            if (!_rivals.TryGetValue(number, out List<Owner>? rivals))
+            if (!_rivals.TryGetValue(number, out List<NumberOwner>? rivals))
             {
                 _rivals.Add(number, rivals = []);
             }
@@ -83,9 +83,9 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
 
     /// <summary>Removes an object that had a number. Does nothing if the object did not have it.</summary>
     /// <returns>True if the number is free now.</returns>
-    public bool Release(UInt128 number, Owner owner)
+    public bool Release(UInt128 number, NumberOwner owner)
     {
-        if (_rivals.TryGetValue(number, out List<Owner>? rivals))
+        if (_rivals.TryGetValue(number, out List<NumberOwner>? rivals))
         {
             if (IsOwner(number, owner))
             {

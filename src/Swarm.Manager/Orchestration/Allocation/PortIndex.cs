@@ -87,7 +87,7 @@ internal sealed class PortIndex(WaitingList waiting)
             return;
         }
 
-        var owner = new Owner(ObjectKind.Service, (service ?? before)!.Id);
+        var owner = new NumberOwner(ObjectKind.Service, (service ?? before)!.Id);
         foreach (PortConfig port in (service?.Endpoint?.Ports ?? []).Where(IsPublished))
         {
             if (port.PublishMode == PublishMode.Ingress)

@@ -9,7 +9,7 @@ using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 namespace Swarm.Orchestration.Allocation;
 
 /// <summary>Gives services their published ports and virtual addresses. Stores them in the same form as SwarmKit.</summary>
-internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, Choices choices)
+internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, ChosenNumbers choices)
 {
     /// <summary>Gets the networks that a service requests. Old clients set them in the service instead of the task.</summary>
     public static RepeatedField<NetworkAttachmentConfig> GetNetworks(TaskSpec? task, ServiceSpec? service)
@@ -59,7 +59,7 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
 
     private Shortage? PlanPorts(Service service, PortConfig[] planned)
     {
-        var owner = new Owner(ObjectKind.Service, service.Id);
+        var owner = new NumberOwner(ObjectKind.Service, service.Id);
         var current = new List<PortConfig>(service.Endpoint?.Ports ?? []);
         var requested = new HashSet<(PortConfig.Types.Protocol Protocol, uint Port)>();
 
@@ -117,7 +117,7 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
         return null;
     }
 
-    private Shortage? FindConflict(PortConfig port, Owner owner) =>
+    private Shortage? FindConflict(PortConfig port, NumberOwner owner) =>
         port.PublishMode == PublishMode.Ingress
         && port.PublishedPort <= ushort.MaxValue
         && ports.Get(port.Protocol).FindOwner(port.PublishedPort) is { } other
@@ -133,25 +133,25 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
             return null;
         }
 
-        var required = new List<(NetworkEntry Entry, NetworkAttachmentConfig? Config)>();
-        bool needsIngress = NetworkUse.NeedsIngress(service.Spec?.Endpoint);
+        var required = new List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)>();
+        bool needsIngress = NetworkUsers.NeedsIngress(service.Spec?.Endpoint);
         if (addresses.FindNetworks(head, needsIngress, GetNetworks(service.Spec?.Task, service.Spec), required) is { } missing)
         {
             return missing;
         }
 
-        var owner = new Owner(ObjectKind.Service, service.Id);
+        var owner = new NumberOwner(ObjectKind.Service, service.Id);
         foreach (IGrouping<string, VirtualIP> current in (service.Endpoint?.VirtualIps ?? []).GroupBy(static ip => ip.NetworkId))
         {
             // A network that exists on each node separately has no address here, but SwarmKit stores it anyway.
-            NetworkEntry? entry = required.Find(r => r.Entry.Id == current.Key).Entry;
+            AllocatedNetwork? entry = required.Find(r => r.Entry.Id == current.Key).Entry;
             if (entry is not null && current.All(ip => entry.Subnets.Count == 0 ? ip.Addr.Length == 0 : entry.IsOwner(ip.Addr, owner)))
             {
                 planned.AddRange(current);
             }
         }
 
-        foreach ((NetworkEntry entry, _) in required)
+        foreach ((AllocatedNetwork entry, _) in required)
         {
             if (planned.Exists(ip => ip.NetworkId == entry.Id))
             {

@@ -12,7 +12,7 @@ namespace Swarm.Orchestration;
 /// <content>Follows the changes of objects, and selects the objects that need something.</content>
 public sealed partial class TaskAllocator
 {
-    private void Enqueue(Owner owner) => _work[Array.IndexOf(Kinds, owner.Kind)].Add(owner.Id);
+    private void Enqueue(NumberOwner owner) => _work[Array.IndexOf(Kinds, owner.Kind)].Add(owner.Id);
 
     private void SetCreatedAt(IStoreObject o) =>
         _networks.CreatedAt = _ports.CreatedAt = o.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
@@ -45,14 +45,14 @@ public sealed partial class TaskAllocator
 
         if (task is not null && TaskPlanner.IsNew(task))
         {
-            if (before is null || _waiting.Find(new Owner(ObjectKind.Task, id)) is null)
+            if (before is null || _waiting.Find(new NumberOwner(ObjectKind.Task, id)) is null)
             {
-                Enqueue(new Owner(ObjectKind.Task, id));
+                Enqueue(new NumberOwner(ObjectKind.Task, id));
             }
         }
         else if (_waiting.Count > 0)
         {
-            _waiting.Set(new Owner(ObjectKind.Task, id), null);
+            _waiting.Set(new NumberOwner(ObjectKind.Task, id), null);
         }
     }
 
@@ -64,12 +64,12 @@ public sealed partial class TaskAllocator
         if (node is null)
         {
             // Other nodes no longer have to leave an address for this node.
-            _waiting.Set(new Owner(ObjectKind.Node, before!.Id), null);
+            _waiting.Set(new NumberOwner(ObjectKind.Node, before!.Id), null);
             _waiting.SignalAll();
         }
         else if (before is null || before.Status?.State != node.Status?.State || !ReferenceEquals(before.Description, node.Description))
         {
-            Enqueue(new Owner(ObjectKind.Node, node.Id));
+            Enqueue(new NumberOwner(ObjectKind.Node, node.Id));
         }
     }
 
@@ -86,21 +86,21 @@ public sealed partial class TaskAllocator
         _publishers = publishers;
         if (service is null)
         {
-            _waiting.Set(new Owner(ObjectKind.Service, before!.Id), null);
+            _waiting.Set(new NumberOwner(ObjectKind.Service, before!.Id), null);
         }
         else if (before is null || !ReferenceEquals(before.Spec, service.Spec) || !ReferenceEquals(before.Endpoint, service.Endpoint))
         {
-            Enqueue(new Owner(ObjectKind.Service, service.Id));
+            Enqueue(new NumberOwner(ObjectKind.Service, service.Id));
         }
 
-        static int CountPublisher(Service? service) => NetworkUse.NeedsIngress(service?.Spec?.Endpoint) ? 1 : 0;
+        static int CountPublisher(Service? service) => NetworkUsers.NeedsIngress(service?.Spec?.Endpoint) ? 1 : 0;
     }
 
     private void EnqueueNodes(IStoreReader head)
     {
         foreach (Node node in head.All<Node>())
         {
-            Enqueue(new Owner(ObjectKind.Node, node.Id));
+            Enqueue(new NumberOwner(ObjectKind.Node, node.Id));
         }
     }
 
@@ -116,18 +116,18 @@ public sealed partial class TaskAllocator
 
             foreach (Service service in head.ServicesByNetwork(network.Id))
             {
-                Enqueue(new Owner(ObjectKind.Service, service.Id));
+                Enqueue(new NumberOwner(ObjectKind.Service, service.Id));
             }
         }
 
         if (network.DriverState is null || network.Ipam is null)
         {
-            Enqueue(new Owner(ObjectKind.Network, network.Id));
+            Enqueue(new NumberOwner(ObjectKind.Network, network.Id));
         }
     }
 
     // Objects that wait come before new tasks.
-    private bool TryGetNext(out Owner next, out WorkQueue<string>? queue)
+    private bool TryGetNext(out NumberOwner next, out WorkQueue<string>? queue)
     {
         for (int i = 0; i < Kinds.Length; i++)
         {
@@ -140,7 +140,7 @@ public sealed partial class TaskAllocator
             queue = _work[i];
             if (queue.TryPeek(out string? id))
             {
-                next = new Owner(Kinds[i], id);
+                next = new NumberOwner(Kinds[i], id);
                 return true;
             }
         }
@@ -150,7 +150,7 @@ public sealed partial class TaskAllocator
     }
 
     // Returns false if the turn has no budget left.
-    private bool Allocate(IControllerContext context, Owner owner)
+    private bool Allocate(IControllerContext context, NumberOwner owner)
     {
         AllocationStep step = default;
         try
@@ -189,7 +189,7 @@ public sealed partial class TaskAllocator
         return true;
     }
 
-    private AllocationStep Plan(Owner owner, IStoreReader head) => owner.Kind switch
+    private AllocationStep Plan(NumberOwner owner, IStoreReader head) => owner.Kind switch
     {
         ObjectKind.Network => _networkPlanner.Plan(owner.Id, head),
         ObjectKind.Service => _servicePlanner.Plan(owner.Id, head),
@@ -197,7 +197,7 @@ public sealed partial class TaskAllocator
         _ => _taskPlanner.Plan(owner.Id, head),
     };
 
-    private static IStoreObject? Find(Owner owner, IStoreReader head) => owner.Kind switch
+    private static IStoreObject? Find(NumberOwner owner, IStoreReader head) => owner.Kind switch
     {
         ObjectKind.Network => head.Get<Network>(owner.Id),
         ObjectKind.Service => head.Get<Service>(owner.Id),

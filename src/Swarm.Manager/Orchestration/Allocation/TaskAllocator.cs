@@ -35,7 +35,7 @@ public sealed partial class TaskAllocator : IController
 
     private readonly WorkQueue<string>[] _work = [.. Kinds.Select(static _ => new WorkQueue<string>())];
     private readonly WaitingList _waiting = new();
-    private readonly Choices _choices = new();
+    private readonly ChosenNumbers _choices = new();
     private readonly NetworkIndex _networks;
     private readonly PortIndex _ports;
     private readonly NetworkPlanner _networkPlanner;
@@ -144,7 +144,7 @@ public sealed partial class TaskAllocator : IController
                 break;
             case Network network when change.Action == ChangeAction.Remove:
                 _networks.RemoveNetwork(network.Id);
-                _waiting.Set(new Owner(ObjectKind.Network, network.Id), null);
+                _waiting.Set(new NumberOwner(ObjectKind.Network, network.Id), null);
                 break;
             case Network network:
                 NetworkChanged(network, head);
@@ -169,7 +169,7 @@ public sealed partial class TaskAllocator : IController
         }
 
         _nodeCount = context.Head.Count<Node>();
-        while (TryGetNext(out Owner next, out WorkQueue<string>? queue))
+        while (TryGetNext(out NumberOwner next, out WorkQueue<string>? queue))
         {
             if (!Allocate(context, next))
             {
@@ -195,7 +195,7 @@ public sealed partial class TaskAllocator : IController
         ArgumentNullException.ThrowIfNull(task);
         return task.Spec is { Networks.Count: > 0 }
             || task.Spec?.RuntimeCase == TaskSpec.RuntimeOneofCase.Attachment
-            || NetworkUse.NeedsIngress(task.Endpoint?.Spec);
+            || NetworkUsers.NeedsIngress(task.Endpoint?.Spec);
     }
 
     /// <summary>Prepares a new task before it is stored. A task without networks becomes PENDING.</summary>

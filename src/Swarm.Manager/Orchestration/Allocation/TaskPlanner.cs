@@ -32,7 +32,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         }
 
         Service? service = task.ServiceId.Length > 0 ? head.Get<Service>(task.ServiceId) : null;
-        bool needsIngress = NetworkUse.NeedsIngress(task.Endpoint?.Spec);
+        bool needsIngress = NetworkUsers.NeedsIngress(task.Endpoint?.Spec);
         RepeatedField<NetworkAttachmentConfig> requested = ServicePlanner.GetNetworks(task.Spec, service?.Spec);
         if (requested.Count == 0 && !needsIngress)
         {
@@ -46,7 +46,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
                 return default; // The task will be removed.
             }
 
-            if (waiting.Find(new Owner(ObjectKind.Service, service.Id)) is { } reason)
+            if (waiting.Find(new NumberOwner(ObjectKind.Service, service.Id)) is { } reason)
             {
                 return Wait(task, new Shortage(service.Id, reason.Message));
             }
@@ -92,14 +92,14 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         IStoreReader head,
         List<NetworkAttachment> attachments)
     {
-        var found = new List<(NetworkEntry Entry, NetworkAttachmentConfig? Config)>();
+        var found = new List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)>();
         if (addresses.FindNetworks(head, needsIngress, requested, found) is { } missing)
         {
             return missing;
         }
 
-        var owner = new Owner(ObjectKind.Task, task.Id);
-        foreach ((NetworkEntry entry, NetworkAttachmentConfig? config) in found)
+        var owner = new NumberOwner(ObjectKind.Task, task.Id);
+        foreach ((AllocatedNetwork entry, NetworkAttachmentConfig? config) in found)
         {
             var chosen = new List<string>();
             int reserve = entry.GetReserve(head.Count<Node>(), entry.IsAttached(task.NodeId) ? 0 : 1);
@@ -131,7 +131,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
             return default;
         }
 
-        var owner = new Owner(ObjectKind.Task, task.Id);
+        var owner = new NumberOwner(ObjectKind.Task, task.Id);
         NetworkAttachment[] attachments = [.. task.Networks];
         bool isChanged = false;
         string? warning = null;

@@ -7,8 +7,8 @@ namespace Swarm.Orchestration.Allocation;
 /// </summary>
 internal sealed class WaitingList
 {
-    private readonly SortedDictionary<string, SortedDictionary<long, Owner>> _queues = new(StringComparer.Ordinal);
-    private readonly Dictionary<Owner, (Shortage Shortage, long Number)> _entries = [];
+    private readonly SortedDictionary<string, SortedDictionary<long, NumberOwner>> _queues = new(StringComparer.Ordinal);
+    private readonly Dictionary<NumberOwner, (Shortage Shortage, long Number)> _entries = [];
     private readonly Queue<string> _signals = new();
 
     // The last number that a signal applies to. So an object that must wait again is not tried twice.
@@ -19,18 +19,18 @@ internal sealed class WaitingList
     public int Count => _entries.Count;
 
     /// <summary>Gets the reason why an object waits. Null if it does not wait.</summary>
-    public Shortage? Find(Owner owner) => _entries.TryGetValue(owner, out (Shortage Shortage, long Number) entry) ? entry.Shortage : null;
+    public Shortage? Find(NumberOwner owner) => _entries.TryGetValue(owner, out (Shortage Shortage, long Number) entry) ? entry.Shortage : null;
 
     /// <summary>
     /// Sets the reason why an object waits. Null means that it does not wait. Returns false if the reason did not change.
     /// </summary>
-    public bool Set(Owner owner, Shortage? shortage)
+    public bool Set(NumberOwner owner, Shortage? shortage)
     {
         Shortage? before = null;
         if (_entries.Remove(owner, out (Shortage Shortage, long Number) entry))
         {
             before = entry.Shortage;
-            SortedDictionary<long, Owner> old = _queues[before.Key];
+            SortedDictionary<long, NumberOwner> old = _queues[before.Key];
             old.Remove(entry.Number);
             if (old.Count == 0)
             {
@@ -41,7 +41,7 @@ internal sealed class WaitingList
         if (shortage is not null)
         {
             _entries.Add(owner, (shortage, ++_lastNumber));
-            if (!_queues.TryGetValue(shortage.Key, out SortedDictionary<long, Owner>? queue))
+            if (!_queues.TryGetValue(shortage.Key, out SortedDictionary<long, NumberOwner>? queue))
             {
                 _queues.Add(shortage.Key, queue = []);
             }
@@ -79,13 +79,13 @@ internal sealed class WaitingList
     /// <param name="canHelp">Whether objects that wait for a key can get something. Otherwise they are not tried.</param>
     /// <param name="owner">The object.</param>
     /// <returns>False if there is nothing to try.</returns>
-    public bool TryGetNext(Func<string, bool> canHelp, out Owner owner)
+    public bool TryGetNext(Func<string, bool> canHelp, out NumberOwner owner)
     {
         while (_signals.TryPeek(out string? key))
         {
-            if (_queues.TryGetValue(key, out SortedDictionary<long, Owner>? queue) && canHelp(key))
+            if (_queues.TryGetValue(key, out SortedDictionary<long, NumberOwner>? queue) && canHelp(key))
             {
-                (long number, Owner first) = queue.First();
+                (long number, NumberOwner first) = queue.First();
                 if (number <= _limits[key])
                 {
                     owner = first;

@@ -35,7 +35,7 @@ public sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : S
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
 
-    private protected override SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
         Service service = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
@@ -52,7 +52,7 @@ public sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : S
         }
 
         bool open = fits && NodeRules.AcceptsTasks(node);
-        SlotStep step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, now, Options);
+        SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, now, Options);
         bool free = step.Info.State == SlotState.Empty
             || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));
         if (!free || !open)
@@ -69,6 +69,6 @@ public sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : S
         return step with { Write = tx => tx.CreateTask(service.Id, key, desired) };
     }
 
-    private static SlotStep End(IReadOnlyList<ApiTask> tasks, TaskState desired) =>
-        tasks.Count == 0 ? SlotStep.Nothing : SlotStep.Nothing with { Write = tx => tx.SetDesiredState(tasks[0].Id, desired) };
+    private static SlotDecision End(IReadOnlyList<ApiTask> tasks, TaskState desired) =>
+        tasks.Count == 0 ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = tx => tx.SetDesiredState(tasks[0].Id, desired) };
 }

@@ -70,7 +70,7 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
         }
 
         // After a rollback, the current or the previous spec can be an old revision. Both stay, so that their numbers do not change.
-        IReadOnlyList<ServiceRevision> history = ServiceHistory.Read(head, service);
+        IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(head, service);
         ulong? current = ServiceRevisions.FindCurrent(service, history)?.Number;
         ulong? previous = ServiceRevisions.FindPrevious(service, history)?.Number;
         return

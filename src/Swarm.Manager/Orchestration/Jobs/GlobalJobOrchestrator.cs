@@ -37,7 +37,7 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
 
-    private protected override SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
         Service job = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
@@ -52,7 +52,7 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
         }
 
         bool open = NodeRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node);
-        SlotStep step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, now, Options);
+        SlotDecision step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, now, Options);
         if (step.Info.State != SlotState.Empty || step.Write is not null || !open || !JobRuns.HasStarted(job))
         {
             return step;
@@ -66,6 +66,6 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
         return step with { Write = tx => tx.CreateTask(job.Id, key, desired) };
     }
 
-    private static SlotStep End(ApiTask? task, TaskState desired) =>
-        task is null ? SlotStep.Nothing : SlotStep.Nothing with { Write = SlotPlanner.Write(task, desired) };
+    private static SlotDecision End(ApiTask? task, TaskState desired) =>
+        task is null ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = SlotPlanner.Write(task, desired) };
 }

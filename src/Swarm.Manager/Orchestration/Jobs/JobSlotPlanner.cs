@@ -25,7 +25,7 @@ internal static class JobSlotPlanner
     /// <param name="now">The current time.</param>
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change. The state is empty if the slot needs a new task.</returns>
-    public static SlotStep Plan(
+    public static SlotDecision Plan(
         Service job, SlotKey key, SlotTasks slot, bool mayReplace, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
     {
         SlotTasks current = slot.OfRun(job.GetRun());
@@ -41,7 +41,7 @@ internal static class JobSlotPlanner
 
         // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
         ApiTask? surplus = Array.Find(current.Runnable, static t => t.ObservedState() != TaskState.Complete);
-        return new SlotStep(
+        return new SlotDecision(
             new SlotInfo(SlotState.Finished, completed.NodeId, false),
             completed,
             surplus is null ? null : SlotPlanner.Write(surplus, TaskState.Shutdown),
@@ -49,7 +49,7 @@ internal static class JobSlotPlanner
     }
 
     // The tasks of two runs must not run at the same time. So the slot stays in use until the tasks of earlier runs have stopped.
-    private static SlotStep? PlanEarlierRuns(
+    private static SlotDecision? PlanEarlierRuns(
         Service job, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
     {
         ulong run = job.GetRun();
@@ -57,7 +57,7 @@ internal static class JobSlotPlanner
         {
             if (task.GetRun() != run && task.ObservedState() != TaskState.Complete)
             {
-                return new SlotStep(
+                return new SlotDecision(
                     new SlotInfo(SlotState.Active, task.NodeId, false), task, SlotPlanner.Write(task, TaskState.Shutdown), null);
             }
         }
@@ -68,6 +68,6 @@ internal static class JobSlotPlanner
         ApiTask? stopping = Array.Find(slot.All, t => t.GetRun() != run && RestartSupervisor.MayStillRun(t, head));
         return stopping is null || limit <= now
             ? null
-            : new SlotStep(new SlotInfo(SlotState.Active, stopping.NodeId, false), stopping, null, limit);
+            : new SlotDecision(new SlotInfo(SlotState.Active, stopping.NodeId, false), stopping, null, limit);
     }
 }

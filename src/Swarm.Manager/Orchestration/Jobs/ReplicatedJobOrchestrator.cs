@@ -34,7 +34,7 @@ public sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = nu
     // The tasks of a run keep their spec. A changed spec applies to the next run.
     private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => false;
 
-    private protected override SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
         // A change of a scheduled job can lower the number of slots during a run.
         bool isNeeded = key.Slot <= (entry.Service.Spec?.ReplicatedJob?.TotalCompletions ?? 0);

@@ -26,7 +26,7 @@ public sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null)
     private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksBySlot(serviceId, key.Slot);
 
-    private protected override SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
         SlotPlanner.Plan(entry.Service, key, slot, mayReplace: true, head, now, Options);
 
     private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)

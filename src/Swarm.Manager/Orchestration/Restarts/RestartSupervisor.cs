@@ -68,7 +68,7 @@ internal static class RestartSupervisor
         }
 
         // Tasks that must stop have a desired state from COMPLETE on.
-        return MayAnyRun(slot, TaskState.Complete, head) ? Handover.GetStopRequest(slot, made).After(options.OldTaskStopTimeout) : due;
+        return MayAnyRun(slot, TaskState.Complete, head) ? PullBeforeStop.GetStopRequest(slot, made).After(options.OldTaskStopTimeout) : due;
     }
 
     /// <summary>

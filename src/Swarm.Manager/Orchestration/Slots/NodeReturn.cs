@@ -30,7 +30,7 @@ internal static class NodeReturn
 
     /// <summary>Decides about a task whose node has returned.</summary>
     /// <returns>The next change of the slot. Null if there is no such task.</returns>
-    public static SlotStep? Plan(Service service, SlotTasks slot, IStoreReader head)
+    public static SlotDecision? Plan(Service service, SlotTasks slot, IStoreReader head)
     {
         foreach (ApiTask task in slot.All)
         {
@@ -38,7 +38,7 @@ internal static class NodeReturn
                 && GetMark(task) is { Length: 0 }
                 && head.Get<Node>(task.NodeId) is { } node && !NodeRules.IsDown(node))
             {
-                return new SlotStep(
+                return new SlotDecision(
                     new SlotInfo(SlotState.Active, task.NodeId, true), task, Write(task, slot, CanContinue(task, service, slot, head)), null);
             }
         }

@@ -26,7 +26,7 @@ internal static class SlotPlanner
     /// <param name="now">The current time.</param>
     /// <param name="options">The timeouts.</param>
     /// <returns>The next change.</returns>
-    public static SlotStep Plan(
+    public static SlotDecision Plan(
         Service service, SlotKey key, SlotTasks slot, bool mayReplace, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
     {
         if (NodeReturn.Plan(service, slot, head) is { } returned)
@@ -40,11 +40,11 @@ internal static class SlotPlanner
         }
 
         ApiTask main = SelectMain(service, slot, head);
-        ApiTask? successor = SlotMove.FindSuccessor(service, slot, ref main, head);
+        ApiTask? successor = RebalancedSlot.FindSuccessor(service, slot, ref main, head);
         var info = new SlotInfo(SlotState.Active, main.NodeId, main.ObservedState() == TaskState.Running);
         if (main.IsBeingReplaced())
         {
-            return new SlotStep(info, main, Keep(main), null); // Its replacement failed, or is no longer necessary.
+            return new SlotDecision(info, main, Keep(main), null); // Its replacement failed, or is no longer necessary.
         }
 
         bool waits = main.DesiredState < slot.Goal;
@@ -55,7 +55,7 @@ internal static class SlotPlanner
         ApiTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
         {
-            return new SlotStep(info, main, Write(surplus, TaskState.Shutdown), null);
+            return new SlotDecision(info, main, Write(surplus, TaskState.Shutdown), null);
         }
 
         if (RestartSupervisor.EndedByItself(main) ? !early : main.ObservedState().IsTerminal() || NodeDrain.MustLeave(main, head))
@@ -65,13 +65,13 @@ internal static class SlotPlanner
 
         if (waits && !main.ObservedState().IsTerminal() && StartGate.IsHeld(main, service, head))
         {
-            return new SlotStep(info, main, null, null) { IsHeld = true };
+            return new SlotDecision(info, main, null, null) { IsHeld = true };
         }
 
         // A waiting replacement can fail before it may start, for example because its image is missing. It then keeps its place until its
         // restart delay is over. Otherwise a new task would be created for each failure, without any delay.
-        bool isPreparing = kept?.IsBeingReplaced() == true && Handover.IsPreparing(main);
-        return new SlotStep(info, main, early || isPreparing || !waits ? null : Write(main, slot.Goal), early ? due : null);
+        bool isPreparing = kept?.IsBeingReplaced() == true && PullBeforeStop.IsPreparing(main);
+        return new SlotDecision(info, main, early || isPreparing || !waits ? null : Write(main, slot.Goal), early ? due : null);
     }
 
     // A separate method. Otherwise each call of the others would allocate memory for the lambda, even without a write.
@@ -85,28 +85,28 @@ internal static class SlotPlanner
         }
     };
 
-    private static SlotStep PlanInactive(SlotTasks slot)
+    private static SlotDecision PlanInactive(SlotTasks slot)
     {
         if (slot.Newest is not { } newest || RestartSupervisor.ShouldRestart(newest, slot))
         {
-            return SlotStep.Nothing;
+            return SlotDecision.Nothing;
         }
 
-        return new SlotStep(new SlotInfo(SlotState.Finished, newest.NodeId, false), newest, null, null);
+        return new SlotDecision(new SlotInfo(SlotState.Finished, newest.NodeId, false), newest, null, null);
     }
 
-    private static SlotStep PlanSuccessor(
+    private static SlotDecision PlanSuccessor(
         Service service, SlotKey key, SlotTasks slot, ApiTask main, bool mayReplace, IStoreReader head, SlotInfo info)
     {
         if (!mayReplace || !RestartSupervisor.ShouldRestart(main, slot))
         {
-            return new SlotStep(info, main, Write(main, TaskState.Shutdown), null);
+            return new SlotDecision(info, main, Write(main, TaskState.Shutdown), null);
         }
 
         // With start-first, another task of the slot can still run. The new task does not wait for it and does not stop it.
         TaskState desired = RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: false, head);
         int restarts = RestartSupervisor.CountRestarts(main);
-        return new SlotStep(info, main, Replace, null) { Event = RestartSupervisor.EndedByItself(main) ? "restart" : "reschedule" };
+        return new SlotDecision(info, main, Replace, null) { Event = RestartSupervisor.EndedByItself(main) ? "restart" : "reschedule" };
 
         void Replace(IStoreTransaction tx)
         {
@@ -166,7 +166,7 @@ internal static class SlotPlanner
         }
 
         bool startFirst = UpdateRules.Of(service).StartFirst;
-        bool prepares = main.DesiredState < TaskState.Running && (early || Handover.IsPreparing(main));
+        bool prepares = main.DesiredState < TaskState.Running && (early || PullBeforeStop.IsPreparing(main));
         return slot.Runnable.LastOrDefault(t => t.Id != main.Id && t.ObservedState() == TaskState.Running && !NodeDrain.MustLeave(t, head)
             && (startFirst || (prepares && t.IsBeingReplaced())));
     }

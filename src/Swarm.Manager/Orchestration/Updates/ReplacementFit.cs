@@ -136,7 +136,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     {
         IEnumerable<Network?> networks = ServicePlanner.GetNetworks(service.Spec?.Task, service.Spec)
             .Select(n => head.Get<Network>(n.Target) ?? head.GetByName<Network>(n.Target));
-        return networks.Append(NetworkUse.NeedsIngress(service.Spec?.Endpoint) ? NetworkUse.FindIngress(head) : null)
+        return networks.Append(NetworkUsers.NeedsIngress(service.Spec?.Endpoint) ? NetworkUsers.FindIngress(head) : null)
             .OfType<Network>()
             .Select(static n => new NetworkAttachment { Network = n });
     }

@@ -146,7 +146,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     {
         bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
         bool keepOld = rules.StartFirst && runs;
-        ApiTask? replaced = rules.StartFirst ? null : Handover.FindOldTask(service, slot);
+        ApiTask? replaced = rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot);
         TaskState desired = keepOld
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: true, head);

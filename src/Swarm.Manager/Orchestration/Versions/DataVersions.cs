@@ -73,7 +73,7 @@ internal static class DataVersions
         }
 
         var selected = new SortedDictionary<string, string>(StringComparer.OrdinalIgnoreCase);
-        IReadOnlyDictionary<string, string> earlier = ServiceHistory.GetSelectedVersions(state, after.Id);
+        IReadOnlyDictionary<string, string> earlier = RevisionHistory.GetSelectedVersions(state, after.Id);
         foreach (string key in followed.Intersect(GetFollowed(before), StringComparer.OrdinalIgnoreCase))
         {
             if (earlier.TryGetValue(key, out string? id))

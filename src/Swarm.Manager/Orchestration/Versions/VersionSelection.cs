@@ -21,7 +21,7 @@ internal static class VersionSelection
         }
 
         var latest = new Dictionary<string, IStoreObject>(StringComparer.Ordinal);
-        IReadOnlyDictionary<string, string> selected = ServiceHistory.GetSelectedVersions(state, service.Id);
+        IReadOnlyDictionary<string, string> selected = RevisionHistory.GetSelectedVersions(state, service.Id);
         foreach (IStoreObject used in DataVersions.GetUsed(state, task))
         {
             string key = DataVersions.GetKey(used);

@@ -107,7 +107,7 @@ internal sealed class VersionUpdates : IController
             return false;
         }
 
-        tx.Update(ServiceHistory.ChangeSpec(tx, service, spec));
+        tx.Update(RevisionHistory.ChangeSpec(tx, service, spec));
         return true;
     }
 

@@ -100,7 +100,7 @@ public sealed class AllocationHistoryTests
             case 1:
                 world.Do(tx =>
                 {
-                    if (tx.Get<Network>(network) is not null && NetworkUse.FindUser(tx, network) is null)
+                    if (tx.Get<Network>(network) is not null && NetworkUsers.FindUser(tx, network) is null)
                     {
                         tx.Remove<Network>(network);
                     }

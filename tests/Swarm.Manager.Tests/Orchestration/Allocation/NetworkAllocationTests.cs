@@ -35,12 +35,12 @@ public sealed class NetworkAllocationTests : IAsyncDisposable
         string old = _world.View.GetByName<Network>("ingress")!.Id;
         _world.Do(tx => tx.Remove<Network>(old));
         _world.StartNewTerm();
-        Assert.Null(NetworkUse.FindIngress(_world.View));
+        Assert.Null(NetworkUsers.FindIngress(_world.View));
 
         string id = _world.CreateNetwork("mesh", static s => s.Ingress = true);
 
         AssertAllocated(_world.GetNetwork(id), "10.0.0.0/24", "10.0.0.1", "4096");
-        Assert.Equal(id, NetworkUse.FindIngress(_world.View)!.Id);
+        Assert.Equal(id, NetworkUsers.FindIngress(_world.View)!.Id);
     }
 
     [Fact]

@@ -65,7 +65,7 @@ public sealed class NumberPoolTests
     [Fact]
     public void Choices_SeveralNumbersOfOneDecision_AreDifferentAndThenFreeAgain()
     {
-        var choices = new Choices();
+        var choices = new ChosenNumbers();
         choices.Add(_pool, 11u);
 
         Assert.Equal((10, 12), ((int)choices.Next(_pool)!.Value, (int)choices.Next(_pool)!.Value));
@@ -74,7 +74,7 @@ public sealed class NumberPoolTests
         Assert.Equal(10, (int?)_pool.Next());
     }
 
-    private static Owner Owner(string id) => new(ObjectKind.Task, id);
+    private static NumberOwner Owner(string id) => new(ObjectKind.Task, id);
 
     private int Take(string owner)
     {

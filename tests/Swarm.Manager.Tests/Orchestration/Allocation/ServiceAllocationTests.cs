@@ -16,7 +16,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
 
     public ServiceAllocationTests() => _world.AddNodes(2);
 
-    private string Ingress => NetworkUse.FindIngress(_world.View)!.Id;
+    private string Ingress => NetworkUsers.FindIngress(_world.View)!.Id;
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
@@ -187,13 +187,13 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         Assert.Equal(web, Find(9090, PublishMode.Ingress)?.Id);
         Assert.Null(Find(9090, PublishMode.Host));
         Assert.Null(Find(0, PublishMode.Ingress));
-        Assert.Null(PortUse.FindUser(_world.View, new PortConfig { PublishedPort = 30_000 }, web));
+        Assert.Null(PortUsers.FindUser(_world.View, new PortConfig { PublishedPort = 30_000 }, web));
     }
 
     private static string Shorten(string address) => address[Math.Max(0, address.IndexOf("::", StringComparison.Ordinal))..];
 
     private Service? Find(uint port, PublishMode mode) =>
-        PortUse.FindUser(_world.View, new PortConfig { PublishedPort = port, PublishMode = mode }, "");
+        PortUsers.FindUser(_world.View, new PortConfig { PublishedPort = port, PublishMode = mode }, "");
 
     private IEnumerable<uint> Ports(string id) => _world.Service(id).Endpoint.Ports.Select(static p => p.PublishedPort);
 

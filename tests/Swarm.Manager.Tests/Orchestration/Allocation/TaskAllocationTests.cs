@@ -28,7 +28,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         }));
 
         ApiTask task = Assert.Single(_world.Tasks(web));
-        Network ingress = NetworkUse.FindIngress(_world.View)!;
+        Network ingress = NetworkUsers.FindIngress(_world.View)!;
         Assert.Equal(
             [
                 new NetworkAttachment { Network = ingress, Addresses = { "10.0.0.4/24" } },
@@ -74,7 +74,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         _world.AddNode("off", static n => n.Status.State = NodeStatus.Types.State.Unknown);
-        string ingress = NetworkUse.FindIngress(_world.View)!.Id;
+        string ingress = NetworkUsers.FindIngress(_world.View)!.Id;
         Assert.All(_world.View.All<Node>(), static n => Assert.Empty(n.Attachments));
 
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Publish(80)));
@@ -100,10 +100,10 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         {
             Plugins = { new PluginDescription { Type = "Network", Name = "overlay" } },
         });
-        string ingress = NetworkUse.FindIngress(_world.View)!.Id;
+        string ingress = NetworkUsers.FindIngress(_world.View)!.Id;
         Assert.Equal(["engine"], _world.View.All<Node>().Where(n => n.AddressesIn(ingress).Count == 1).Select(static n => n.Id));
 
-        _world.Do(static tx => tx.Remove<Network>(NetworkUse.FindIngress(tx)!.Id));
+        _world.Do(static tx => tx.Remove<Network>(NetworkUsers.FindIngress(tx)!.Id));
         string next = _world.CreateNetwork("mesh", static s => s.Ingress = true);
         Assert.Equal(["engine"], _world.View.All<Node>().Where(n => n.AddressesIn(next).Count == 1).Select(static n => n.Id));
     }
@@ -127,7 +127,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     public void IngressNetwork_CreatedAfterTheFirstPublishedPort_ReachesAllNodes()
     {
         _world.AddNodes(3);
-        _world.Do(static tx => tx.Remove<Network>(NetworkUse.FindIngress(tx)!.Id));
+        _world.Do(static tx => tx.Remove<Network>(NetworkUsers.FindIngress(tx)!.Id));
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, static s => s.Publish(80)));
         Assert.Equal(TaskState.New, Assert.Single(_world.Tasks(web)).ObservedState());
 
@@ -283,7 +283,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         Assert.Contains("belongs to task first", Attach("second", "10.0.1.77").Status.Message, StringComparison.Ordinal);
         Assert.Contains("is reserved", Attach("third", "10.0.1.1").Status.Message, StringComparison.Ordinal);
         Assert.Contains("is not in network back", Attach("fourth", "10.0.9.1").Status.Message, StringComparison.Ordinal);
-        Assert.Equal("first", Assert.IsType<ApiTask>(NetworkUse.FindUser(_world.View, back)).Id);
+        Assert.Equal("first", Assert.IsType<ApiTask>(NetworkUsers.FindUser(_world.View, back)).Id);
 
         _world.Do(static tx => tx.Remove<ApiTask>("first"));
 
@@ -340,7 +340,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         {
             tx.Remove<Service>(web);
             Assert.Single(tx.TasksByService(web), static t => t.DesiredState == TaskState.Running);
-            Assert.Null(NetworkUse.FindUser(tx, back));
+            Assert.Null(NetworkUsers.FindUser(tx, back));
         });
     }
 
@@ -355,10 +355,10 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         // The tasks of a run keep their spec.
         _world.UpdateService(import, static s => s.WithTask(s.Task.WithNetworks([])));
         ApiTask task = Assert.Single(_world.Tasks(import));
-        Assert.Equal(task.Id, Assert.IsType<ApiTask>(NetworkUse.FindUser(_world.View, back)).Id);
+        Assert.Equal(task.Id, Assert.IsType<ApiTask>(NetworkUsers.FindUser(_world.View, back)).Id);
 
         _world.Report(task.Id, TaskState.Complete);
-        Assert.Null(NetworkUse.FindUser(_world.View, back));
+        Assert.Null(NetworkUsers.FindUser(_world.View, back));
     }
 
     [Fact]
@@ -368,10 +368,10 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         string back = _world.CreateNetwork("back");
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(back)));
         _world.Advance(1);
-        Assert.Equal(web, Assert.IsType<Service>(NetworkUse.FindUser(_world.View, back)).Id);
+        Assert.Equal(web, Assert.IsType<Service>(NetworkUsers.FindUser(_world.View, back)).Id);
         _world.Stops = static _ => false;
         _world.RemoveService(web);
-        Assert.Null(NetworkUse.FindUser(_world.View, back));
+        Assert.Null(NetworkUsers.FindUser(_world.View, back));
         _world.Do(tx => tx.Remove<Network>(back));
 
         _world.StartNewTerm();

@@ -51,14 +51,14 @@ public sealed class WaitingListTests
         Assert.Equal(0, _waiting.Count);
     }
 
-    private static Owner Owner(string id) => new(ObjectKind.Task, id);
+    private static NumberOwner Owner(string id) => new(ObjectKind.Task, id);
 
     private bool Wait(string id, string key) => _waiting.Set(Owner(id), new Shortage(key, "no " + key));
 
     private List<string> TryAll(Func<string, bool> canHelp)
     {
         var tried = new List<string>();
-        while (_waiting.TryGetNext(canHelp, out Owner next))
+        while (_waiting.TryGetNext(canHelp, out NumberOwner next))
         {
             tried.Add(next.Id);
             _waiting.Set(next, _waiting.Find(next));

@@ -8,9 +8,9 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Store.Tests.Writer;
 
 /// <summary>Several controllers write a new task. The log must contain it only once.</summary>
-public sealed class LogEntryTests
+public sealed class PendingEntryTests
 {
-    private readonly LogEntry _entry = new(1, StoreRoot.Empty);
+    private readonly PendingEntry _entry = new(1, StoreRoot.Empty);
     private readonly ApiTask _created = Make.Task("t", "s");
     private readonly ApiTask _assigned = Make.Task("t", "s", nodeId: "n");
 

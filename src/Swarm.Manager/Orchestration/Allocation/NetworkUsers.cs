@@ -8,7 +8,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Orchestration;
 
 /// <summary>Finds what uses the networks of a cluster. Thread-safe.</summary>
-public static class NetworkUse
+public static class NetworkUsers
 {
     /// <summary>Gets whether tasks with this endpoint must join the ingress network.</summary>
     /// <param name="endpoint">The requested endpoint of a service, or null.</param>

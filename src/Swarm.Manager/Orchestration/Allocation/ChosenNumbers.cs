@@ -2,7 +2,7 @@
 namespace Swarm.Orchestration.Allocation;
 
 /// <summary>The numbers that one decision has chosen so far, so that it does not choose a number twice. Not thread-safe.</summary>
-internal sealed class Choices
+internal sealed class ChosenNumbers
 {
     private readonly List<(NumberPool Pool, UInt128 Number)> _numbers = [];
 

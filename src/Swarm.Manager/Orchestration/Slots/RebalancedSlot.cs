@@ -12,7 +12,7 @@ namespace Swarm.Orchestration.Slots;
 /// Moves a slot to another node on request. The new task starts first, and has a label with the id of the old task. So the next leader
 /// continues the move.
 /// </summary>
-internal static class SlotMove
+internal static class RebalancedSlot
 {
     /// <summary>Finds the task that will replace the main task of a slot, because the slot moves.</summary>
     /// <param name="service">The service of the slot.</param>

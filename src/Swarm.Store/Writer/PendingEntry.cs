@@ -7,7 +7,7 @@ namespace Swarm.Store.Writer;
 /// <summary>
 /// A log entry of this leader. First it collects transactions. When it is complete, it is proposed and waits for its commit.
 /// </summary>
-internal sealed class LogEntry(ulong index, StoreRoot before)
+internal sealed class PendingEntry(ulong index, StoreRoot before)
 {
     // The positions of the changes that a later change of the same object can be joined with, by the latest version of the object.
     private Dictionary<IStoreObject, int>? _joinable;

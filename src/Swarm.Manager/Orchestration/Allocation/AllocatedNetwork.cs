@@ -5,7 +5,7 @@ namespace Swarm.Orchestration.Allocation;
 
 /// <summary>A network, its addresses, and the tasks and nodes that use it. Not thread-safe.</summary>
 /// <param name="id">The id of the network.</param>
-internal sealed class NetworkEntry(string id)
+internal sealed class AllocatedNetwork(string id)
 {
     // The number of tasks on each node. Tasks without a node have an empty id.
     private readonly Dictionary<string, int> _tasks = new(StringComparer.Ordinal);
@@ -101,10 +101,10 @@ internal sealed class NetworkEntry(string id)
     public bool HasRoom(int reserve) => HasRoom(false, reserve) && HasRoom(true, reserve);
 
     /// <summary>Gets the owner of an address of this network. Null if there is none.</summary>
-    public Owner? FindOwner(string address) =>
+    public NumberOwner? FindOwner(string address) =>
         Subnet.TryFind(Subnets, address, out Subnet? subnet, out UInt128 number) ? subnet.Numbers.FindOwner(number) : null;
 
-    public bool IsOwner(string address, Owner owner) => FindOwner(address) == owner;
+    public bool IsOwner(string address, NumberOwner owner) => FindOwner(address) == owner;
 
     /// <summary>
     /// Creates a warning when 80 % of the IPv4 addresses are in use. Creates the next one only after less than 70 % were in use. Returns

@@ -9,10 +9,10 @@ namespace Swarm.Orchestration.Slots;
 /// <param name="Main">The main task of the slot. Null for an empty slot.</param>
 /// <param name="Write">The transaction to run. Null if there is nothing to write.</param>
 /// <param name="Due">The time to check the slot again, even if nothing changed. Null means never.</param>
-internal readonly record struct SlotStep(SlotInfo Info, ApiTask? Main, Action<IStoreTransaction>? Write, DateTimeOffset? Due)
+internal readonly record struct SlotDecision(SlotInfo Info, ApiTask? Main, Action<IStoreTransaction>? Write, DateTimeOffset? Due)
 {
     /// <summary>An empty slot without a next change.</summary>
-    public static SlotStep Nothing { get; } = new(default, null, null, null);
+    public static SlotDecision Nothing { get; } = new(default, null, null, null);
 
     /// <summary>The event to count after the write, for metrics. Empty if there is none.</summary>
     public string Event { get; init; } = "";

@@ -4,7 +4,7 @@ using System.Collections;
 namespace Swarm.Manager;
 
 /// <summary>A set that keeps the order in which items were added. Not thread-safe.</summary>
-internal sealed class MarkedSet<T> : IEnumerable<T>
+internal sealed class InsertionOrderSet<T> : IEnumerable<T>
     where T : notnull
 {
     private readonly HashSet<T> _set = [];

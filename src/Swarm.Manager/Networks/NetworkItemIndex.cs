@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>The tasks, services and nodes with addresses in networks. Finds them by network. Not thread-safe.</summary>
-internal sealed class NetworkContent
+internal sealed class NetworkItemIndex
 {
     private static readonly NetworkItemKey Last = new((Api.Ext.NetworkChange.ItemOneofCase)int.MaxValue, "");
 

@@ -15,7 +15,7 @@ namespace Swarm.Orchestration.Updates;
 /// starts. So a slow registry or a missing image does not interrupt the service. A label on the old task stores this, so the next leader
 /// continues.
 /// </summary>
-internal static class Handover
+internal static class PullBeforeStop
 {
     // If a new task waits only for these reasons, it does not help to stop the old task.
     private static readonly HashSet<string?> _independentReasons =
