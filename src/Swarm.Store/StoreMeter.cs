@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Swarm.Core;
+using Swarm.Store.Writer;
 
 namespace Swarm.Store;
 
@@ -41,4 +42,54 @@ internal static class StoreMeter
 
     public static Counter<long> Errors { get; } =
         Meter.CreateCounter<long>("swarm.store.alarms", "{alarm}", "Errors that should never occur; the log contains the details");
+}
+
+/// <summary>Measures the controllers of a writer. Used only in the mailbox of the writer.</summary>
+/// <param name="time">The clock.</param>
+internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
+{
+    private long? _started;
+
+    public void Started() => _started = StoreMeter.ControllerDuration.Enabled ? time.GetTimestamp() : null;
+
+    public void Ended(string controller)
+    {
+        // Null: nobody collected the metric when the run started.
+        if (_started is { } started)
+        {
+            StoreMeter.ControllerDuration.Record(time.GetElapsedTime(started).TotalSeconds, Label(controller));
+        }
+    }
+
+    public void Counted(string controller, string name) =>
+        StoreMeter.ControllerEvents.Add(1, Label(controller), new KeyValuePair<string, object?>("event", name));
+
+    private static KeyValuePair<string, object?> Label(string controller) => new("controller", controller);
+}
+
+/// <summary>
+/// Adds a command to the trace of the request that sends it. The activity includes the wait for the commit. Thread-safe.
+/// </summary>
+internal static class CommandActivity
+{
+    /// <summary>Whether the caller has a trace, and someone collects the activities of this package.</summary>
+    public static bool IsRequested => Activity.Current is not null && StoreMeter.Activities.HasListeners();
+
+    /// <summary>Runs a command in its own activity.</summary>
+    /// <param name="command">The name of the command.</param>
+    /// <param name="run">Sends the command. The task completes with its result.</param>
+    public static async Task<T> RunAsync<T>(string command, Func<Task<T>> run)
+    {
+        using Activity? activity = StoreMeter.Activities.StartActivity("swarm.store.command");
+        activity?.SetTag("swarm.store.command.name", command);
+        try
+        {
+            return await run();
+        }
+        catch (Exception e)
+        {
+            activity?.SetStatus(ActivityStatusCode.Error, e.Message);
+            throw;
+        }
+    }
 }

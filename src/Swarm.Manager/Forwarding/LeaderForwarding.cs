@@ -303,3 +303,94 @@ public sealed class LeaderForwarding : IAsyncDisposable
         _ = route.DisposeAsync().AsTask();
     }
 }
+
+/// <summary>
+/// The route of calls during one leadership term: to this manager, or to another manager over a separate connection. Thread-safe.
+/// </summary>
+internal sealed class LeaderRoute : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _streams = new();
+    private readonly CancellationTokenSource _calls = new();
+    private readonly IRpcConnection? _connection;
+
+    public LeaderRoute(LeaderState state, IRpcConnection? connection)
+    {
+        (State, _connection) = (state, connection);
+        (StreamsEnd, CallsEnd) = (_streams.Token, _calls.Token);
+    }
+
+    /// <summary>The leader of this route.</summary>
+    public LeaderState State { get; }
+
+    public bool IsLocal => _connection is null;
+
+    public CallInvoker Invoker => _connection!.Invoker;
+
+    /// <summary>Cancelled when there is a new leader. Streams must then be opened again.</summary>
+    public CancellationToken StreamsEnd { get; }
+
+    /// <summary>Cancelled when calls must no longer wait for responses of this former leader.</summary>
+    public CancellationToken CallsEnd { get; }
+
+    /// <summary>Ends all streams, because there is a new leader.</summary>
+    public void End() => _streams.Cancel();
+
+    /// <summary>Ends all calls in progress and closes the connection.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        _streams.Cancel();
+        _calls.Cancel();
+        if (_connection is not null)
+        {
+            await _connection.DisposeAsync();
+        }
+
+        // Calls in progress can still read the tokens after this.
+        _streams.Dispose();
+        _calls.Dispose();
+    }
+}
+
+/// <summary>
+/// Adds a <see cref="ForwardedCall"/> to the methods of a service. It works with any messages, because each method has its own marshallers.
+/// </summary>
+internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool> isForwarded) : ServiceBinderBase
+{
+    private readonly ServerServiceDefinition.Builder _builder = ServerServiceDefinition.CreateBuilder();
+
+    public ServerServiceDefinition Build() => _builder.Build();
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (request, context) => new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
+            : handler!);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (requests, context) => new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
+            : handler!);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (request, responses, context) => new ForwardedCall(owner, context).ServerStreamingAsync(method, request, responses, handler!)
+            : handler!);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (requests, responses, context) => new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
+            : handler!);
+}
+
+/// <summary>
+/// Log messages of call forwarding. Event ids and names are part of the public contract: you can add events, but do not change existing
+/// events.
+/// </summary>
+internal static partial class ForwardingLog
+{
+    [LoggerMessage(
+        EventId = 207,
+        EventName = "LeaderFound",
+        Level = LogLevel.Debug,
+        Message = "Calls for the leader are now forwarded to {NodeId} at {Address}")]
+    public static partial void Leader(ILogger logger, string nodeId, string address);
+}

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
@@ -110,4 +111,28 @@ public sealed class NetworksService : IAsyncDisposable, IStartable
         Volatile.Write(ref _followingNodes, _core.FollowingNodes);
         Volatile.Write(ref _changesSent, _core.ChangesSent);
     }
+}
+
+/// <summary>
+/// The gRPC methods of <c>swarm.ext.v1.Networks</c> with responses that are already encoded. So one change is encoded once for all nodes.
+/// Managers that forward a call to the leader do not decode it either.
+/// </summary>
+internal static class NetworkMethods
+{
+    public static readonly Method<FollowNetworksRequest, EncodedNetworkChanges> Follow = new(
+        MethodType.DuplexStreaming,
+        Api.Ext.Networks.Descriptor.FullName,
+        "Follow",
+        Marshal(FollowNetworksRequest.Parser),
+        Marshal(EncodedNetworkChanges.Parser));
+
+    private static Marshaller<T> Marshal<T>(MessageParser<T> parser)
+        where T : IMessage<T> => new(
+            static (message, context) =>
+            {
+                context.SetPayloadLength(message.CalculateSize());
+                message.WriteTo(context.GetBufferWriter());
+                context.Complete();
+            },
+            context => parser.ParseFrom(context.PayloadAsReadOnlySequence()));
 }

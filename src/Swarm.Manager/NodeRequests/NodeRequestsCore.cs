@@ -250,3 +250,54 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         Outputs.Send(node.Stream, request);
     }
 }
+
+/// <summary>A connected node that receives requests.</summary>
+internal sealed class RequestedNode(long stream, string id)
+{
+    /// <summary>The number of the node's stream.</summary>
+    public long Stream => stream;
+
+    /// <summary>The id of the node.</summary>
+    public string Id => id;
+
+    /// <summary>True while a message is being written.</summary>
+    public bool Busy { get; set; }
+
+    /// <summary>True if the node must start or stop its measurements.</summary>
+    public bool IsUsageChanged { get; set; }
+
+    /// <summary>The ids of the programs that the node must start.</summary>
+    public Queue<string> PendingExecs { get; } = new();
+}
+
+/// <summary>The states of a program that a client wants to run in a task.</summary>
+internal enum ExecState
+{
+    /// <summary>The node has not received the request.</summary>
+    Pending,
+
+    /// <summary>The request was sent to the node. The node may have started the program.</summary>
+    Requested,
+
+    /// <summary>The node has connected the program with the client.</summary>
+    Connected,
+}
+
+/// <summary>A program that a client wants to run in a task, or a request of a client for the images of a node.</summary>
+internal sealed class ExecCall(string id, string nodeId)
+{
+    /// <summary>The id of this call.</summary>
+    public string Id => id;
+
+    /// <summary>The id of the node that executes the request.</summary>
+    public string NodeId => nodeId;
+
+    /// <summary>True for a request for images. False for a program.</summary>
+    public bool IsForImages { get; init; }
+
+    /// <summary>The state.</summary>
+    public ExecState State { get; set; }
+}
+
+/// <summary>End the call of the client that wants to start a program, or has started it. Or end a request for images on one node.</summary>
+internal sealed record ExecFailure(string ExecId, SwarmException Reason) : ReactorOutput;

@@ -208,3 +208,33 @@ internal sealed class VolumesCore : IReactorCore
         return secrets;
     }
 }
+
+/// <summary>An output of <see cref="VolumesCore"/>. <see cref="VolumeManager"/> executes it, writes the result, and reports the end.</summary>
+/// <param name="Action">The call.</param>
+/// <param name="Volume">The volume.</param>
+/// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
+/// <param name="Secrets">The secrets that the plugin needs.</param>
+internal sealed record VolumeCall(
+    VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets) : ReactorOutput;
+
+/// <summary>A call to the controller part of a storage plugin.</summary>
+/// <param name="Kind">The kind of call.</param>
+/// <param name="VolumeId">The id of the volume object.</param>
+/// <param name="NodeId">The id of the node. Empty if the call is not about a node.</param>
+internal sealed record VolumeAction(VolumeActionKind Kind, string VolumeId, string NodeId = "");
+
+/// <summary>The calls to the controller part of a storage plugin.</summary>
+internal enum VolumeActionKind
+{
+    /// <summary>Create the volume.</summary>
+    Create,
+
+    /// <summary>Attach the volume to a node.</summary>
+    Publish,
+
+    /// <summary>Detach the volume from a node.</summary>
+    Unpublish,
+
+    /// <summary>Delete the volume.</summary>
+    Delete,
+}

@@ -83,3 +83,6 @@ internal static class EntryVerifier
         return a.Count == b.Count;
     }
 }
+
+/// <summary>The store has a defect, or a stored object was modified. Do not catch this exception: the program must end.</summary>
+internal sealed class StoreInvariantException(string message) : Exception(message);

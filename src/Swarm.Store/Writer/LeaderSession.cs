@@ -389,3 +389,7 @@ internal sealed class LeaderSession
         _outputs.Add(new WriterOutput.ControllerError(message, cause));
     }
 }
+
+/// <summary>The data that all leader sessions of a writer share.</summary>
+internal sealed record LeaderSessionContext(
+    List<WriterOutput> Outputs, CoreCounters Counters, MutationGuard? Guard, IControllerObserver Observer);

@@ -212,3 +212,25 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         ? this
         : throw new InvalidOperationException("No transaction is running. Use TryUpdate or SubmitAsync to write.");
 }
+
+/// <summary>Creates the ids of new objects. The ids end with ascending numbers: see <see cref="Trees.IdKey"/>.</summary>
+/// <param name="random">The random numbers of the transaction.</param>
+/// <param name="next">The number for the first id.</param>
+internal sealed class OrderedIdGenerator(SeededRandom random, ulong next) : IIdGenerator
+{
+    /// <summary>The number for the next id.</summary>
+    public ulong Next { get; private set; } = next;
+
+    public string NewId()
+    {
+        Span<byte> bytes = stackalloc byte[SwarmId.RandomBytes];
+        random.NextBytes(bytes);
+        return SwarmId.Format(bytes, Next++);
+    }
+}
+
+/// <summary>The start of a stream of random numbers. A transaction that runs again gets the same numbers again.</summary>
+internal readonly record struct RandomStream(ulong Seed, ulong? Number = null)
+{
+    public SeededRandom Open() => Number is { } number ? new(Seed, number) : new(Seed);
+}

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Allocation;
 
@@ -12,7 +14,7 @@ namespace Swarm.Orchestration.Allocation;
 /// </summary>
 /// <param name="waiting">Gets a signal for each change that can help waiting objects.</param>
 /// <param name="enqueue">Called for an object that must be checked: it needs another network, or another object owns its address.</param>
-internal sealed partial class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqueue)
+internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqueue)
 {
     /// <summary>The key of objects that wait for an address range or a VXLAN number.</summary>
     public const string AnyNetwork = "networks";
@@ -174,5 +176,235 @@ internal sealed partial class NetworkIndex(WaitingList waiting, Action<NumberOwn
             Unload(entry);
             _entries.Remove(entry.Id);
         }
+    }
+
+    private const string NodesSuffix = "/nodes";
+
+    // The tasks that own addresses. A task owns them until its work has ended.
+    private readonly Dictionary<string, ApiTask> _tasks = new(StringComparer.Ordinal);
+
+    // The networks that the tasks of each node use.
+    private readonly Dictionary<string, SortedSet<string>> _needs = new(StringComparer.Ordinal);
+
+    /// <summary>The key of objects that wait for one address.</summary>
+    public static string AddressKey(string networkId, string address) => $"{networkId}/{address.Split('/')[0]}";
+
+    /// <summary>
+    /// The key of nodes, and of tasks on fixed nodes, that wait for any address of a network. Other tasks wait with the id of the network
+    /// as the key.
+    /// </summary>
+    public static string NodesKey(string networkId) => networkId + NodesSuffix;
+
+    /// <summary>The key of services that wait for any address of a network.</summary>
+    public static string ServicesKey(string networkId) => networkId + "/services";
+
+    /// <summary>Whether objects that wait with this key can get something. Many tasks can wait, so they are not tried in vain.</summary>
+    /// <param name="key">The key.</param>
+    /// <param name="nodes">The number of nodes in the cluster.</param>
+    public bool CanHelp(string key, int nodes)
+    {
+        if (Find(key) is { } network)
+        {
+            return network.HasRoom(network.GetReserve(nodes, 1));
+        }
+
+        return !key.EndsWith(NodesSuffix, StringComparison.Ordinal)
+            || Find(key[..^NodesSuffix.Length]) is not { } ofNodes
+            || ofNodes.HasRoom(0);
+    }
+
+    /// <summary>Gets the ids of the networks that the tasks of a node use.</summary>
+    public IReadOnlyCollection<string> GetNeeds(string nodeId) => _needs.TryGetValue(nodeId, out SortedSet<string>? needs) ? needs : [];
+
+    public bool HasTask(string id) => _tasks.ContainsKey(id);
+
+    /// <summary>Sets the current version of a task that owns addresses. Null means that its work has ended.</summary>
+    public void SetTask(string id, ApiTask? task)
+    {
+        _tasks.Remove(id, out ApiTask? before);
+        if (task is not null)
+        {
+            _tasks.Add(id, task);
+        }
+
+        // Most changes of a task only change its state.
+        bool isMoved = before is null || task is null || before.NodeId != task.NodeId;
+        bool isChanged = !ReferenceEquals(before?.Networks, task?.Networks);
+        if (!isMoved && !isChanged)
+        {
+            return;
+        }
+
+        var owner = new NumberOwner(ObjectKind.Task, id);
+        foreach (NetworkAttachment attachment in task?.Networks ?? [])
+        {
+            if (GetOrLoad(attachment) is { } entry)
+            {
+                SetNeed(task!.NodeId, entry.Id, entry.AddTask(task.NodeId), isNeeded: true);
+                Claim(entry, isChanged ? attachment.Addresses : [], owner);
+            }
+        }
+
+        foreach (NetworkAttachment attachment in before?.Networks ?? [])
+        {
+            if (attachment.Network is { } network && !network.IsNodeLocal() && Find(network.Id) is { } entry)
+            {
+                SetNeed(before!.NodeId, entry.Id, entry.RemoveTask(before.NodeId), isNeeded: false);
+                Release(entry, isChanged ? attachment.Addresses : [], owner, task?.Networks);
+            }
+        }
+    }
+
+    /// <summary>Remembers the addresses of a task whose work has ended, so that they are used again as late as possible.</summary>
+    public void RememberTask(ApiTask task)
+    {
+        foreach (NetworkAttachment attachment in task.Networks)
+        {
+            foreach (string address in attachment.Addresses)
+            {
+                if (Find(attachment.Network?.Id ?? "") is { } entry
+                    && Subnet.TryFind(entry.Subnets, address, out Subnet? subnet, out UInt128 number))
+                {
+                    subnet.Numbers.Remember(number, CreatedAt);
+                }
+            }
+        }
+    }
+
+    /// <summary>Sets the addresses of a node's balancers.</summary>
+    public void SetNode(Node? before, Node? node)
+    {
+        if (ReferenceEquals(before?.Attachments, node?.Attachments))
+        {
+            return;
+        }
+
+        var owner = new NumberOwner(ObjectKind.Node, (node ?? before)!.Id);
+        foreach (NetworkAttachment attachment in node?.Attachments ?? [])
+        {
+            if (GetOrLoad(attachment) is { } entry)
+            {
+                entry.Attach(owner.Id);
+                Claim(entry, attachment.Addresses, owner);
+                Signal(entry);
+            }
+        }
+
+        foreach (NetworkAttachment attachment in before?.Attachments ?? [])
+        {
+            if (Find(attachment.Network?.Id ?? "") is { } entry)
+            {
+                if (!(node?.Attachments.Any(a => a.Network?.Id == entry.Id) ?? false))
+                {
+                    entry.Detach(owner.Id);
+                }
+
+                Release(entry, attachment.Addresses, owner, node?.Attachments);
+            }
+        }
+    }
+
+    /// <summary>Sets the virtual addresses of a service.</summary>
+    public void SetService(Service? before, Service? service)
+    {
+        if (ReferenceEquals(before?.Endpoint, service?.Endpoint))
+        {
+            return;
+        }
+
+        var owner = new NumberOwner(ObjectKind.Service, (service ?? before)!.Id);
+        foreach (Endpoint.Types.VirtualIP ip in service?.Endpoint?.VirtualIps ?? [])
+        {
+            if (Find(ip.NetworkId) is { } entry)
+            {
+                Claim(entry, [ip.Addr], owner);
+            }
+        }
+
+        foreach (Endpoint.Types.VirtualIP ip in before?.Endpoint?.VirtualIps ?? [])
+        {
+            if (Find(ip.NetworkId) is { } entry && !(service?.Endpoint?.VirtualIps.Contains(ip) ?? false))
+            {
+                Release(entry, [ip.Addr], owner, null);
+            }
+        }
+    }
+
+    private static bool Contains(RepeatedField<NetworkAttachment>? attachments, string networkId, string address)
+    {
+        for (int i = 0; i < attachments?.Count; i++)
+        {
+            if (attachments[i].Network?.Id == networkId && attachments[i].Addresses.Contains(address))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void Claim(AllocatedNetwork entry, IReadOnlyList<string> addresses, NumberOwner owner)
+    {
+        for (int i = 0; i < addresses.Count; i++)
+        {
+            if (Subnet.TryFind(entry.Subnets, addresses[i], out Subnet? subnet, out UInt128 number)
+                && !subnet.Numbers.Claim(number, owner, CreatedAt))
+            {
+                enqueue(owner);
+            }
+        }
+
+        if (entry.CheckUsage())
+        {
+            enqueue(new NumberOwner(ObjectKind.Network, entry.Id));
+        }
+    }
+
+    private void Release(AllocatedNetwork entry, IReadOnlyList<string> addresses, NumberOwner owner, RepeatedField<NetworkAttachment>? kept)
+    {
+        for (int i = 0; i < addresses.Count; i++)
+        {
+            if (!Contains(kept, entry.Id, addresses[i])
+                && Subnet.TryFind(entry.Subnets, addresses[i], out Subnet? subnet, out UInt128 number)
+                && subnet.Numbers.Release(number, owner)
+                && waiting.Count > 0)
+            {
+                waiting.Signal(AddressKey(entry.Id, addresses[i]));
+            }
+        }
+
+        Signal(entry);
+        RemoveIfUnused(entry);
+    }
+
+    private void Signal(AllocatedNetwork entry)
+    {
+        if (waiting.Count > 0)
+        {
+            waiting.Signal(entry.Id);
+            waiting.Signal(NodesKey(entry.Id));
+            waiting.Signal(ServicesKey(entry.Id));
+        }
+    }
+
+    private void SetNeed(string nodeId, string networkId, bool isChanged, bool isNeeded)
+    {
+        if (!isChanged || nodeId.Length == 0)
+        {
+            return;
+        }
+
+        if (!_needs.TryGetValue(nodeId, out SortedSet<string>? needs))
+        {
+            _needs.Add(nodeId, needs = new SortedSet<string>(StringComparer.Ordinal));
+        }
+
+        _ = isNeeded ? needs.Add(networkId) : needs.Remove(networkId);
+        if (needs.Count == 0)
+        {
+            _needs.Remove(nodeId);
+        }
+
+        enqueue(new NumberOwner(ObjectKind.Node, nodeId));
     }
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+
 namespace Swarm.Orchestration.Allocation;
 
 /// <summary>Numbers that each have one owner: the addresses of a range, ports or VXLAN numbers. Not thread-safe.</summary>
@@ -148,4 +150,49 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     private bool IsInRange(UInt128 number) => number >= first && number <= last;
 
     private bool IsCounted(UInt128 number) => IsInRange(number) && !_blocked.Contains(number);
+}
+
+/// <summary>A stored object that has addresses, ports or other numbers.</summary>
+/// <param name="Kind">The kind of the object.</param>
+/// <param name="Id">The id of the object.</param>
+internal readonly record struct NumberOwner(ObjectKind Kind, string Id)
+{
+    /// <summary>Names the object in messages.</summary>
+    public override string ToString() => $"{Kind.ToString().ToLowerInvariant()} {Id}";
+}
+
+/// <summary>The numbers that one decision has chosen so far, so that it does not choose a number twice. Not thread-safe.</summary>
+internal sealed class ChosenNumbers
+{
+    private readonly List<(NumberPool Pool, UInt128 Number)> _numbers = [];
+
+    /// <summary>Chooses the next free number of a pool. Null if there is none.</summary>
+    public UInt128? Next(NumberPool pool)
+    {
+        if (pool.Next() is not { } number)
+        {
+            return null;
+        }
+
+        Add(pool, number);
+        return number;
+    }
+
+    /// <summary>Adds a number that a user requested.</summary>
+    public void Add(NumberPool pool, UInt128 number)
+    {
+        pool.Reserve(number);
+        _numbers.Add((pool, number));
+    }
+
+    /// <summary>Ends the decision. If it is stored, the objects become the owners of their numbers.</summary>
+    public void Clear()
+    {
+        foreach ((NumberPool pool, UInt128 number) in _numbers)
+        {
+            pool.Unreserve(number);
+        }
+
+        _numbers.Clear();
+    }
 }

@@ -20,3 +20,22 @@ internal readonly record struct SlotDecision(SlotInfo Info, ApiTask? Main, Actio
     /// <summary>Whether the main task waits until another service is ready.</summary>
     public bool IsHeld { get; init; }
 }
+
+/// <summary>The data that an orchestrator keeps about a slot.</summary>
+/// <param name="State">The state of the slot.</param>
+/// <param name="NodeId">The node of its task. Empty if there is no node yet.</param>
+/// <param name="IsRunning">Whether its task is observed as RUNNING.</param>
+internal readonly record struct SlotInfo(SlotState State, string NodeId, bool IsRunning);
+
+/// <summary>The states of a slot.</summary>
+internal enum SlotState
+{
+    /// <summary>Free: no task runs or will run.</summary>
+    Empty,
+
+    /// <summary>In use: its task ended, and the restart policy allows no other task.</summary>
+    Finished,
+
+    /// <summary>In use: a task runs or will run.</summary>
+    Active,
+}

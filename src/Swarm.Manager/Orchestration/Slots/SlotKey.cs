@@ -34,3 +34,14 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
     public int CompareTo(SlotKey other) =>
         Slot != other.Slot ? Slot.CompareTo(other.Slot) : string.CompareOrdinal(NodeId ?? "", other.NodeId ?? "");
 }
+
+/// <summary>A slot of a service. The default key means the service itself.</summary>
+internal readonly record struct SlotAddress(string ServiceId, SlotKey Key) : IComparable<SlotAddress>
+{
+    /// <inheritdoc/>
+    public int CompareTo(SlotAddress other)
+    {
+        int order = string.CompareOrdinal(ServiceId, other.ServiceId);
+        return order != 0 ? order : Key.CompareTo(other.Key);
+    }
+}

@@ -5,7 +5,7 @@ using Swarm.Store;
 
 namespace Swarm.Orchestration.Work;
 
-/// <summary>Runs transactions so that a failure with one object does not stop the work on the others.</summary>
+/// <summary>Lets controllers continue with the other objects if the work on one object fails.</summary>
 internal static class ControllerContextExtensions
 {
     /// <summary>Runs a transaction about an object. If it fails, the error is logged and the object is skipped.</summary>
@@ -27,6 +27,23 @@ internal static class ControllerContextExtensions
         catch (Exception e) when (context.TrySkip(subject, e))
         {
             return true;
+        }
+    }
+
+    /// <summary>Calls a method for each object of a kind. If the method throws, the error is logged and the object is skipped.</summary>
+    public static void ForEach<T>(this IControllerInitContext context, Action<T> take)
+        where T : class, IStoreObject
+    {
+        foreach (T stored in context.Head.All<T>())
+        {
+            try
+            {
+                take(stored);
+            }
+            catch (Exception e) when (context.TrySkip(stored, e))
+            {
+                // TrySkip has logged the error. Continue with the other objects.
+            }
         }
     }
 }
