@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Orchestration.History;
 using Swarm.Orchestration.Rebalancing;
 using Swarm.Orchestration.Versions;
 using Swarm.Scheduler;

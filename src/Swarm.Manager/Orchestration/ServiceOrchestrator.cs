@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Starts;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;

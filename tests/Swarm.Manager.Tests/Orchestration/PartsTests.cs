@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
-using Swarm.Orchestration.Replicated;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Orchestration.Work;

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;

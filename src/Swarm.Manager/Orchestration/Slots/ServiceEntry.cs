@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Orchestration.Replicated;
 using Swarm.Orchestration.Updates;
 
 namespace Swarm.Orchestration.Slots;

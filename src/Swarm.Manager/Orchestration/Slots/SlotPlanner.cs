@@ -2,8 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Restarts;
-using Swarm.Orchestration.Starts;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;

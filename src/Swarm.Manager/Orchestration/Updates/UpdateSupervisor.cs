@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Scheduler;

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Starts;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 

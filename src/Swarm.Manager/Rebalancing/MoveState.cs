@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;

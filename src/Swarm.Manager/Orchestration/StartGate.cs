@@ -8,7 +8,7 @@ using Swarm.Orchestration.Updates;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Orchestration.Starts;
+namespace Swarm.Orchestration;
 
 /// <summary>Decides whether the tasks of a service must wait until other services are ready.</summary>
 internal static class StartGate

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Orchestration.Slots;
 
-namespace Swarm.Orchestration.Replicated;
+namespace Swarm.Orchestration;
 
 /// <summary>Selects the slots to remove when a service has too many.</summary>
 internal static class ScaleDownOrder

@@ -2,10 +2,11 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Orchestration.Slots;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Orchestration.Slots;
+namespace Swarm.Orchestration;
 
 /// <summary>Decides that the tasks of a node must stop: the node is drained, down or removed, or its host is shutting down.</summary>
 /// <remarks>

@@ -3,13 +3,12 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Starts;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
-namespace Swarm.Orchestration.Restarts;
+namespace Swarm.Orchestration;
 
 /// <summary>Decides whether a new task replaces a task, and when the new task may start.</summary>
 /// <remarks>The decisions depend only on the tasks of the slot. So a new leader makes the same decisions.</remarks>

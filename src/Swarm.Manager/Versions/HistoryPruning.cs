@@ -5,7 +5,7 @@ using Swarm.Core;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
 
-namespace Swarm.Orchestration.History;
+namespace Swarm.Orchestration.Versions;
 
 /// <summary>
 /// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.
