@@ -91,32 +91,18 @@ internal static class RestoreObjects
     /// <summary>Creates the store action that creates the object.</summary>
     public static StoreAction ToAction(IStoreObject o)
     {
-        var action = new StoreAction { Action = StoreActionKind.StoreActionCreate };
-        switch (o)
+        StoreAction action = o switch
         {
-            case Extension x:
-                action.Extension = x;
-                break;
-            case Resource x:
-                action.Resource = x;
-                break;
-            case Network x:
-                action.Network = x;
-                break;
-            case Secret x:
-                action.Secret = x;
-                break;
-            case Config x:
-                action.Config = x;
-                break;
-            case Volume x:
-                action.Volume = x;
-                break;
-            case Service x:
-                action.Service = x;
-                break;
-        }
-
+            Extension x => new() { Extension = x },
+            Resource x => new() { Resource = x },
+            Network x => new() { Network = x },
+            Secret x => new() { Secret = x },
+            Config x => new() { Config = x },
+            Volume x => new() { Volume = x },
+            Service x => new() { Service = x },
+            _ => new(),
+        };
+        action.Action = StoreActionKind.StoreActionCreate;
         return action;
     }
 

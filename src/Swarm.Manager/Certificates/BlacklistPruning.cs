@@ -45,17 +45,7 @@ public sealed class BlacklistPruning : IController
             _work.Add(id[TimerKey.Length..]);
         }
 
-        while (_work.TryPeek(out string? id))
-        {
-            if (context.Head.Get<Cluster>(id) is { } cluster && !Prune(context, cluster))
-            {
-                return true;
-            }
-
-            _work.TryTake(out _);
-        }
-
-        return false;
+        return !_work.TryProcessAll(context, static (turn, id) => turn.Head.Get<Cluster>(id) is not { } cluster || Prune(turn, cluster));
     }
 
     private static bool Prune(IControllerContext context, Cluster cluster)

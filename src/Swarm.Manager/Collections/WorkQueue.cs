@@ -37,6 +37,25 @@ internal sealed class WorkQueue<T>
         return true;
     }
 
+    /// <summary>Processes and removes the items in order, also the items that are added meanwhile.</summary>
+    /// <param name="state">Passed to the function, so that it can be static and needs no memory.</param>
+    /// <param name="tryProcess">Returns false if the turn has no budget left. The item then stays first.</param>
+    /// <returns>False if items remain for the next turn.</returns>
+    public bool TryProcessAll<TState>(TState state, Func<TState, T, bool> tryProcess)
+    {
+        while (TryPeek(out T? item))
+        {
+            if (!tryProcess(state, item))
+            {
+                return false;
+            }
+
+            TryTake(out _);
+        }
+
+        return true;
+    }
+
     /// <summary>Moves the first item to the end, so that the other items are processed too.</summary>
     public void Rotate()
     {

@@ -34,10 +34,7 @@ public sealed class ConstraintEnforcer : IController
     public string Name => "constraint-enforcer";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        context.ForEach<Node>(node => _nodes.Add(node.Id));
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<Node>(node => _nodes.Add(node.Id));
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)

@@ -53,10 +53,7 @@ public abstract class ServiceOrchestrator : IController
     private protected OrchestrationOptions Options { get; }
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        context.ForEach<Service>(EnqueueChange);
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<Service>(EnqueueChange);
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)

@@ -53,23 +53,13 @@ internal sealed class VersionUpdates : IController
             _services.Add(id);
         }
 
-        while (_services.TryPeek(out string? id))
-        {
-            if (context.Head.Get<Service>(id) is { } service && !Update(context, service))
-            {
-                return true;
-            }
-
-            _services.TryTake(out _);
-        }
-
-        return false;
+        return !_services.TryProcessAll(context, Update);
     }
 
     // Returns false if the controller cannot write more in this turn.
-    private static bool Update(IControllerContext context, Service service)
+    private static bool Update(IControllerContext context, string id)
     {
-        if (VersionSelection.SelectLatest(context.Head, service) is null)
+        if (context.Head.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(context.Head, service) is null)
         {
             return true;
         }

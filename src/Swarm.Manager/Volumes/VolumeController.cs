@@ -57,31 +57,7 @@ public sealed class VolumeController : IController
     }
 
     /// <inheritdoc/>
-    public bool Reconcile(IControllerContext context)
-    {
-        while (_drained.TryPeek(out string? id))
-        {
-            if (context.Head.Get<Volume>(id) is { Spec.Availability: Availability.Drain } volume && !Drain(context, volume))
-            {
-                return true;
-            }
-
-            _drained.TryTake(out _);
-        }
-
-        while (_uses.TryPeek(out (string VolumeId, string NodeId) use))
-        {
-            if (context.Head.Get<Volume>(use.VolumeId) is { } volume && Plan(volume, use.NodeId, context.Head) is { } changed
-                && !context.TryUpdateOrSkip(volume, tx => tx.Update(changed)))
-            {
-                return true;
-            }
-
-            _uses.TryTake(out _);
-        }
-
-        return false;
-    }
+    public bool Reconcile(IControllerContext context) => !_drained.TryProcessAll(context, Drain) || !_uses.TryProcessAll(context, Update);
 
     /// <summary>Requests a volume on a node, unless it has a status there already.</summary>
     internal static void Request(IStoreTransaction tx, string volumeId, string nodeId)
@@ -114,6 +90,9 @@ public sealed class VolumeController : IController
             : null;
     }
 
+    private static bool Drain(IControllerContext context, string id) =>
+        context.Head.Get<Volume>(id) is not { Spec.Availability: Availability.Drain } volume || Drain(context, volume);
+
     private static bool Drain(IControllerContext context, Volume volume)
     {
         foreach (ApiTask task in volume.PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
@@ -127,6 +106,10 @@ public sealed class VolumeController : IController
 
         return true;
     }
+
+    private static bool Update(IControllerContext context, (string VolumeId, string NodeId) use) =>
+        context.Head.Get<Volume>(use.VolumeId) is not { } volume || Plan(volume, use.NodeId, context.Head) is not { } changed
+        || context.TryUpdateOrSkip(volume, tx => tx.Update(changed));
 
     private static bool Uses(ApiTask task, string volumeId) =>
         task.HoldsResources() && task.ObservedState() >= TaskState.Assigned && task.GetVolumes().Any(v => v.Id == volumeId);

@@ -4,6 +4,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
+using By = Swarm.Api.SelectBy.ByOneofCase;
 
 namespace Swarm.Manager.Watching;
 
@@ -57,40 +58,25 @@ internal sealed class WatchFilter
             && Array.TrueForAll(filters, f => f(o));
     }
 
-    private static Func<IStoreObject, bool> ParseFilter(SelectBy by, ObjectKind kind)
+    private static Func<IStoreObject, bool> ParseFilter(SelectBy by, ObjectKind kind) => by.ByCase switch
     {
-        switch (by.ByCase)
-        {
-            case SelectBy.ByOneofCase.Id:
-                return o => o.Id == by.Id;
-            case SelectBy.ByOneofCase.IdPrefix:
-                return o => o.Id.StartsWith(by.IdPrefix, StringComparison.Ordinal);
-            case SelectBy.ByOneofCase.Name:
-                return o => string.Equals(o.Name, by.Name, StringComparison.OrdinalIgnoreCase);
-            case SelectBy.ByOneofCase.NamePrefix:
-                return o => o.Name.StartsWith(by.NamePrefix, StringComparison.OrdinalIgnoreCase);
-            case SelectBy.ByOneofCase.Custom:
-                return o => Indices(o).Any(i => i.Key == by.Custom.Index && i.Val == by.Custom.Value);
-            case SelectBy.ByOneofCase.CustomPrefix:
-                return o => Indices(o).Any(i => i.Key == by.CustomPrefix.Index && i.Val.StartsWith(by.CustomPrefix.Value, StringComparison.Ordinal));
-            case SelectBy.ByOneofCase.ServiceId when kind == ObjectKind.Task:
-                return o => ((ApiTask)o).ServiceId == by.ServiceId;
-            case SelectBy.ByOneofCase.NodeId when kind == ObjectKind.Task:
-                return o => ((ApiTask)o).NodeId == by.NodeId;
-            case SelectBy.ByOneofCase.Slot when kind == ObjectKind.Task:
-                return o => ((ApiTask)o).ServiceId == by.Slot.ServiceId && ((ApiTask)o).Slot == by.Slot.Slot;
-            case SelectBy.ByOneofCase.DesiredState when kind == ObjectKind.Task:
-                return o => ((ApiTask)o).DesiredState == by.DesiredState;
-            case SelectBy.ByOneofCase.Role when kind == ObjectKind.Node:
-                return o => ((Node)o).Role == by.Role;
-            case SelectBy.ByOneofCase.Membership when kind == ObjectKind.Node:
-                return o => (((Node)o).Spec?.Membership ?? NodeSpec.Types.Membership.Pending) == by.Membership;
-            case SelectBy.ByOneofCase.Kind when kind == ObjectKind.Resource:
-                return o => ((Resource)o).Kind == by.Kind;
-            default:
-                throw Rejected($"a watch cannot filter objects of kind {KindNames[(int)kind]} by {by.ByCase}");
-        }
-    }
+        By.Id => o => o.Id == by.Id,
+        By.IdPrefix => o => o.Id.StartsWith(by.IdPrefix, StringComparison.Ordinal),
+        By.Name => o => string.Equals(o.Name, by.Name, StringComparison.OrdinalIgnoreCase),
+        By.NamePrefix => o => o.Name.StartsWith(by.NamePrefix, StringComparison.OrdinalIgnoreCase),
+        By.Custom => o => Indices(o).Any(i => i.Key == by.Custom.Index && i.Val == by.Custom.Value),
+        By.CustomPrefix =>
+            o => Indices(o).Any(i => i.Key == by.CustomPrefix.Index && i.Val.StartsWith(by.CustomPrefix.Value, StringComparison.Ordinal)),
+        By.ServiceId when kind == ObjectKind.Task => o => ((ApiTask)o).ServiceId == by.ServiceId,
+        By.NodeId when kind == ObjectKind.Task => o => ((ApiTask)o).NodeId == by.NodeId,
+        By.Slot when kind == ObjectKind.Task => o => ((ApiTask)o).ServiceId == by.Slot.ServiceId && ((ApiTask)o).Slot == by.Slot.Slot,
+        By.DesiredState when kind == ObjectKind.Task => o => ((ApiTask)o).DesiredState == by.DesiredState,
+        By.Role when kind == ObjectKind.Node => o => ((Node)o).Role == by.Role,
+        By.Membership when kind == ObjectKind.Node =>
+            o => (((Node)o).Spec?.Membership ?? NodeSpec.Types.Membership.Pending) == by.Membership,
+        By.Kind when kind == ObjectKind.Resource => o => ((Resource)o).Kind == by.Kind,
+        _ => throw Rejected($"a watch cannot filter objects of kind {KindNames[(int)kind]} by {by.ByCase}"),
+    };
 
     private static IEnumerable<IndexEntry> Indices(IStoreObject o) => (o switch
     {

@@ -29,10 +29,7 @@ public sealed class JobScheduler : IController
     public string Name => "job-schedule";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        context.ForEach<Service>(Enqueue);
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<Service>(Enqueue);
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)

@@ -24,10 +24,7 @@ public sealed class NodeRemoval : IController
     public string Name => "node-removal";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -46,20 +43,10 @@ public sealed class NodeRemoval : IController
     }
 
     /// <inheritdoc/>
-    public bool Reconcile(IControllerContext context)
-    {
-        while (_work.TryPeek(out string? id))
-        {
-            if (context.Head.Get<ApiTask>(id) is { } task && IsLost(task, context.Head) && !context.TryUpdateOrSkip(task, tx => Orphan(tx, task)))
-            {
-                return true;
-            }
+    public bool Reconcile(IControllerContext context) => !_work.TryProcessAll(context, TryOrphan);
 
-            _work.TryTake(out _);
-        }
-
-        return false;
-    }
+    private static bool TryOrphan(IControllerContext context, string id) =>
+        context.Head.Get<ApiTask>(id) is not { } task || !IsLost(task, context.Head) || context.TryUpdateOrSkip(task, tx => Orphan(tx, task));
 
     private static void Orphan(IStoreTransaction tx, ApiTask task) => tx.Update(task.WithStatus(new Api.Objects.TaskStatus
     {

@@ -19,10 +19,7 @@ public sealed class ServiceRemoval : IController
     public string Name => "service-removal";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)

@@ -48,23 +48,13 @@ internal sealed class UnusedNodeRemoval : IController
             _work.Add(id);
         }
 
-        while (_work.TryPeek(out string? id))
-        {
-            if (context.Head.Get<Node>(id) is { } node && IsUnused(node) && !Check(context, node))
-            {
-                return true;
-            }
-
-            _work.TryTake(out _);
-        }
-
-        return false;
+        return !_work.TryProcessAll(context, Check);
     }
 
     // Returns false if the controller cannot write more in this turn.
-    private static bool Check(IControllerContext context, Node node)
+    private static bool Check(IControllerContext context, string id)
     {
-        if (node.Meta?.CreatedAt.ToTime()?.After(Timeout) is not { } due)
+        if (context.Head.Get<Node>(id) is not { } node || !IsUnused(node) || node.Meta?.CreatedAt.ToTime()?.After(Timeout) is not { } due)
         {
             return true;
         }
