@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
@@ -22,6 +23,20 @@ internal static class ManagedKinds
                 Annotations = new Annotations { Name = kind },
                 Description = description,
             });
+        }
+    }
+
+    /// <summary>Reads the payload of a resource. Null if it is missing or not valid, because a manager of another kind can change it.</summary>
+    public static T? ReadPayload<T>(Resource? resource)
+        where T : class, IMessage, new()
+    {
+        try
+        {
+            return resource?.Payload?.TryUnpack(out T payload) == true ? payload : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
         }
     }
 }

@@ -86,24 +86,14 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, ICertificate
         CancellationToken cancellationToken)
     {
         ByteString roots = ClusterAuthority.GetClientRoots(cluster);
-        SwarmException? error = null;
-        foreach (Uri address in GetAddresses(cluster))
+        return await TryEachAsync(GetAddresses(cluster), async address =>
         {
-            try
-            {
-                ByteString signed = PemCertificates.Normalize(await Require().SignAsync(address, roots, request, cancellationToken));
-                ByteString chain = ByteString.CopyFrom(
-                    [.. signed.Span, .. ClusterAuthority.GetCrossCertificates(cluster, crossCertificates).Span]);
-                Check(address, chain, cluster.RootCa.CaCert, request.Subject, now);
-                return chain;
-            }
-            catch (SwarmException e)
-            {
-                error = e;
-            }
-        }
-
-        throw error ?? new SwarmException(SwarmErrorCode.FailedPrecondition, "the cluster has no external certificate authority");
+            ByteString signed = PemCertificates.Normalize(await Require().SignAsync(address, roots, request, cancellationToken));
+            ByteString chain = ByteString.CopyFrom(
+                [.. signed.Span, .. ClusterAuthority.GetCrossCertificates(cluster, crossCertificates).Span]);
+            Check(address, chain, cluster.RootCa.CaCert, request.Subject, now);
+            return chain;
+        });
     }
 
     /// <summary>Lets an external authority sign the certificate of a new root.</summary>
@@ -118,16 +108,25 @@ internal sealed class ExternalSigner(IExternalAuthority? authority, ICertificate
     {
         var request = new ExternalCertificateRequest(issuer.CreateAuthorityRequest(newRoot), Subject: null, [], IsAuthority: true);
         ByteString subject = issuer.ReadAuthority(newRoot.CertificatePem).Subject;
+        return await TryEachAsync(addresses, async address =>
+        {
+            ByteString cross = PemCertificates.Normalize(await Require().SignAsync(address, currentRoot, request, cancellationToken));
+            return issuer.ReadAuthority(cross).Subject.Equals(subject)
+                ? cross
+                : throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition, $"{address} signed the new root certificate with another subject");
+        });
+    }
+
+    // Returns the first certificate that an authority signs. Throws the error of the last authority.
+    private static async Task<ByteString> TryEachAsync(IReadOnlyList<Uri> addresses, Func<Uri, Task<ByteString>> sign)
+    {
         SwarmException? error = null;
         foreach (Uri address in addresses)
         {
             try
             {
-                ByteString cross = PemCertificates.Normalize(await Require().SignAsync(address, currentRoot, request, cancellationToken));
-                return issuer.ReadAuthority(cross).Subject.Equals(subject)
-                    ? cross
-                    : throw new SwarmException(
-                        SwarmErrorCode.FailedPrecondition, $"{address} signed the new root certificate with another subject");
+                return await sign(address);
             }
             catch (SwarmException e)
             {

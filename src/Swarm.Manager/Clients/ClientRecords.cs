@@ -137,16 +137,9 @@ internal static class ClientRecords
     // Another program can have changed the resource. Then only the id and the name are known.
     private static ClientInfo Read(Resource stored)
     {
-        try
+        if (ManagedKinds.ReadPayload<ClientInfo>(stored) is { } client && client.Id == stored.Id)
         {
-            if (stored.Payload is { } payload && payload.TryUnpack(out ClientInfo client) && client.Id == stored.Id)
-            {
-                return client;
-            }
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            // The payload is not valid. It is ignored.
+            return client;
         }
 
         string name = stored.Annotations?.Name ?? "";

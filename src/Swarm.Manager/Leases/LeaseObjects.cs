@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
@@ -95,16 +94,6 @@ internal static class LeaseObjects
         }
     }
 
-    // The control API can write any payload. An invalid payload counts as a lease without a holder.
-    private static Lease Unpack(Resource resource)
-    {
-        try
-        {
-            return resource.Payload?.TryUnpack(out Lease lease) == true ? lease : new Lease();
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return new Lease();
-        }
-    }
+    // An invalid payload counts as a lease without a holder.
+    private static Lease Unpack(Resource resource) => ManagedKinds.ReadPayload<Lease>(resource) ?? new Lease();
 }

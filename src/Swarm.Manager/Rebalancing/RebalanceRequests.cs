@@ -100,17 +100,7 @@ public static class RebalanceRequests
 
     /// <summary>Reads the message in a resource. Returns an empty message if the resource does not contain it.</summary>
     internal static T Unpack<T>(Resource? resource)
-        where T : IMessage, new()
-    {
-        try
-        {
-            return resource?.Payload is { } payload && payload.TryUnpack(out T message) ? message : new T();
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            return new T(); // Another program can have written the resource.
-        }
-    }
+        where T : class, IMessage, new() => ManagedKinds.ReadPayload<T>(resource) ?? new T();
 
     /// <summary>Stores the progress. Sets the end time after the last move.</summary>
     internal static void WriteStatus(IStoreTransaction tx, RebalanceStatus status)

@@ -302,7 +302,7 @@ public sealed class DispatcherAssignmentTests
                     h.CatchUp();
                     break;
                 case 2 when random.Next(4) == 0:
-                    h.Core.OnStreamClosed(stream);
+                    h.Core.OnStreamClosed(stream, h.Now);
                     read = h.Assignments.Count;
                     stream = h.OpenAssignments("n1", session);
                     break;

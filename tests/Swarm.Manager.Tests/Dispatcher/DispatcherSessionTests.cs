@@ -416,7 +416,7 @@ public sealed class DispatcherSessionTests
         _h.Posted.Clear();
         _h.OpenSession("n1", description: new NodeDescription { Hostname = "one" });
         long second = _h.OpenSession("n2", description: new NodeDescription { Hostname = "two" });
-        _h.Core.OnStreamClosed(second);
+        _h.Core.OnStreamClosed(second, _h.Now);
         _h.ExecuteOutputs();
 
         Assert.Equal(1, _h.PostsHeld);

@@ -36,7 +36,7 @@ public sealed class DispatcherShutdownTests
         (long stream, string session) = Lead();
         Announce(session);
 
-        _h.Core.OnStreamClosed(stream);
+        _h.Core.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal((State.Down, NodeShutdown.Message), (Stored.Status.State, Stored.Status.Message));
         _h.Advance(TimeSpan.FromMinutes(1));
@@ -48,7 +48,7 @@ public sealed class DispatcherShutdownTests
     {
         (long stream, string session) = Lead();
         Announce(session);
-        _h.Core.OnStreamClosed(stream);
+        _h.Core.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
 
         _h.OpenSession("n1", session);
@@ -61,12 +61,12 @@ public sealed class DispatcherShutdownTests
     {
         (long stream, string session) = Lead();
         Announce(session);
-        _h.Core.OnStreamClosed(stream);
+        _h.Core.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
 
         long second = _h.OpenSession("n1");
         Assert.Equal((State.Ready, ""), (Stored.Status.State, Stored.Status.Message));
-        _h.Core.OnStreamClosed(second);
+        _h.Core.OnStreamClosed(second, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal(State.Disconnected, Stored.Status.State);
         Assert.False(Stored.IsLeaving());
@@ -130,7 +130,7 @@ public sealed class DispatcherShutdownTests
         Assert.Null(_h.Responses[Call]);
 
         _h.Core.OnHeartbeat("n1", session, _h.Now);
-        _h.Core.OnStreamClosed(stream);
+        _h.Core.OnStreamClosed(stream, _h.Now);
         _h.ExecuteOutputs();
         _h.Advance(TimeSpan.FromSeconds(59));
         Assert.Equal((State.Disconnected, NodeShutdown.RestartMessage), (Stored.Status.State, Stored.Status.Message));

@@ -31,18 +31,8 @@ internal static class FormerRoots
     /// <summary>Reads the cross certificates.</summary>
     /// <param name="state">The cluster state.</param>
     /// <returns>The certificates in PEM, the newest first. Empty if all nodes trust the current root.</returns>
-    public static ByteString Read(IStoreReader state)
-    {
-        try
-        {
-            return state.GetByName<Resource>(Name)?.Payload?.TryUnpack(out BytesValue stored) == true ? stored.Value : ByteString.Empty;
-        }
-        catch (InvalidProtocolBufferException)
-        {
-            // A manager of another kind changed the resource. Nodes that need it must join again.
-            return ByteString.Empty;
-        }
-    }
+    public static ByteString Read(IStoreReader state) =>
+        ManagedKinds.ReadPayload<BytesValue>(state.GetByName<Resource>(Name))?.Value ?? ByteString.Empty;
 
     /// <summary>Adds the cross certificate of the newest root.</summary>
     /// <param name="tx">The transaction.</param>
