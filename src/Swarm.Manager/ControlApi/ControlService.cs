@@ -10,6 +10,7 @@ using Swarm.Security;
 using Swarm.Store;
 using static Swarm.Manager.ControlApi.RequestedObjects;
 using ApiTask = Swarm.Api.Objects.Task;
+using Extension = Swarm.Api.Objects.Extension;
 using SpecRules = Swarm.Specs.SpecRules;
 using SpecValidator = Swarm.Specs.SpecValidator;
 

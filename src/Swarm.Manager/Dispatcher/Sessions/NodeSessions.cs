@@ -297,6 +297,12 @@ internal sealed class NodeSession(string nodeId)
     /// <summary>The data that the node must not get yet. See <see cref="GossipPortWaits"/>.</summary>
     public PortWait PortWait { get; set; }
 
+    /// <summary>Announcements of a shutdown or restart that wait until the new status is written.</summary>
+    public List<long> Announcements { get; } = [];
+
+    /// <summary>The times of the latest registrations, oldest first. Limited by <see cref="DispatcherOptions.MaxRegistrations"/>.</summary>
+    public Queue<DateTimeOffset> Registrations { get; } = [];
+
     /// <summary>The number of the open stream. 0 if there is none.</summary>
     public long Stream { get; set; }
 
