@@ -240,7 +240,7 @@ public sealed class DispatcherSessionTests
         _h.Lead();
         string session = _h.Register("n1");
 
-        _h.Core.OnStreamClosed(_h.Sessions[0].Stream);
+        _h.Core.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal(State.Disconnected, _h.State.Get<Node>("n1")!.Status.State);
         _h.Core.OnHeartbeat("n1", session, _h.Now + TimeSpan.FromSeconds(10));
@@ -254,7 +254,7 @@ public sealed class DispatcherSessionTests
     {
         _h.Lead();
         string session = _h.Register("n1");
-        _h.Core.OnStreamClosed(_h.Sessions[0].Stream);
+        _h.Core.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
         _h.ExecuteOutputs();
 
         _h.OpenSession("n1", session);

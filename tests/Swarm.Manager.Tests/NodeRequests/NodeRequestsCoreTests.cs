@@ -157,14 +157,14 @@ public sealed class NodeRequestsCoreTests
         Read(Reader + 1);
         Follow(Node2, "n2");
         Assert.Equal([Node1, Node2], Requests().Select(static r => r.Stream));
-        Assert.All(Requests(), r => Assert.Equal(_options.UsageInterval, r.Request.MeasureUsage.Interval.ToTimeSpan()));
+        Assert.All(Requests(), r => Assert.Equal(_options.UsageInterval, r.Message.MeasureUsage.Interval.ToTimeSpan()));
 
         _outputs.Clear();
         Close(Reader);
         Assert.Empty(_outputs);
         Close(Reader + 1);
         Assert.Equal([Node1, Node2], Requests().Select(static r => r.Stream));
-        Assert.All(Requests(), static r => Assert.Null(r.Request.MeasureUsage.Interval));
+        Assert.All(Requests(), static r => Assert.Null(r.Message.MeasureUsage.Interval));
         Assert.Null(_core.NextTimer);
     }
 
@@ -179,7 +179,7 @@ public sealed class NodeRequestsCoreTests
 
         Report("n2", "t2", 7);
 
-        UsageReport report = Assert.Single(Reports()).Report;
+        UsageReport report = Assert.Single(Reports()).Message;
         Assert.Equal([("t1", "n1", "service", 5L), ("t2", "n2", "service", 7L)],
             report.Tasks.Select(static t => (t.TaskId, t.NodeId, t.ServiceId, t.MemoryBytes)));
         Wait(_options.UsageInterval);
@@ -194,7 +194,7 @@ public sealed class NodeRequestsCoreTests
 
         Wait(_options.NodeConnectTimeout);
 
-        UsageReport report = Assert.Single(Reports()).Report;
+        UsageReport report = Assert.Single(Reports()).Message;
         Assert.Equal(["n2", "n3"], report.MissingNodeIds);
         Assert.Equal("t1", Assert.Single(report.Tasks).TaskId);
     }
@@ -214,7 +214,7 @@ public sealed class NodeRequestsCoreTests
 
         Report("n4", "t4", 7);
 
-        Assert.Equal(["t1", "t4"], Assert.Single(Reports()).Report.Tasks.Select(static t => t.TaskId));
+        Assert.Equal(["t1", "t4"], Assert.Single(Reports()).Message.Tasks.Select(static t => t.TaskId));
     }
 
     [Fact]
@@ -240,7 +240,7 @@ public sealed class NodeRequestsCoreTests
         Report("n2", "t2", 1);
         Report("n3", "t3", 1);
 
-        Assert.Equal(nodes.Length + 3, Assert.Single(Reports()).Report.Tasks.Count);
+        Assert.Equal(nodes.Length + 3, Assert.Single(Reports()).Message.Tasks.Count);
         Assert.InRange(((CountingStoreReader)(object)view).TasksByNodeCalls, nodes.Length, 5 * nodes.Length);
     }
 
@@ -253,7 +253,7 @@ public sealed class NodeRequestsCoreTests
 
         Report("n2", "t2", 7);
 
-        Assert.Equal("t2", Assert.Single(Assert.Single(Reports()).Report.Tasks).TaskId);
+        Assert.Equal("t2", Assert.Single(Assert.Single(Reports()).Message.Tasks).TaskId);
     }
 
     [Fact]
@@ -264,7 +264,7 @@ public sealed class NodeRequestsCoreTests
         Report("n2", "t1", 7);
         Wait(_options.NodeConnectTimeout);
 
-        Assert.Empty(Assert.Single(Reports()).Report.Tasks);
+        Assert.Empty(Assert.Single(Reports()).Message.Tasks);
     }
 
     [Fact]
@@ -283,7 +283,7 @@ public sealed class NodeRequestsCoreTests
         Assert.Single(Reports());
         Wait(_options.UsageInterval);
 
-        Assert.Equal([1L, 9L], Reports().Select(static r => r.Report.Tasks[0].MemoryBytes));
+        Assert.Equal([1L, 9L], Reports().Select(static r => r.Message.Tasks[0].MemoryBytes));
     }
 
     [Fact]
