@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
-using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Mapping;
-using Swarm.EngineApi.Messages;
+using Swarm.EngineApi.Networks;
 using Swarm.Hosting;
 
 namespace Swarm.EngineApi.Clusters;
@@ -25,16 +23,11 @@ internal static class ClusterSettings
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static Action<SwarmNodeOptions> Read(DockerInitRequest request, string ownAddress)
     {
-        IPEndPoint listen = FindListen(request.ListenAddr, ownAddress);
-        string? advertise = request.AdvertiseAddr.Length == 0
-            ? null : AddressResolver.FindAdvertise(request.AdvertiseAddr, listen.Port).ToString();
-        string? dataPath = ReadDataPath(request.DataPathAddr);
-        NodeSpec.Types.Availability? availability = ReadAvailability(request.Availability);
+        Action<SwarmNodeOptions> configure = Read(request, ownAddress, static (text, port) => AddressResolver.FindAdvertise(text, port).ToString());
         CheckNetworks(request);
         return options =>
         {
-            SetAddresses(options, listen, advertise, dataPath);
-            options.Availability = availability ?? options.Availability;
+            configure(options);
             options.AutoLock = request.AutoLockManagers;
             options.AddressPools = request.DefaultAddrPool is { Count: > 0 } pools ? pools : options.AddressPools;
             options.SubnetSize = request.SubnetSize == 0 ? options.SubnetSize : (int)request.SubnetSize;
@@ -46,36 +39,30 @@ internal static class ClusterSettings
     /// <param name="request">The request.</param>
     /// <param name="ownAddress">The address on which this node listens if the user has selected none. Empty: the default of the client.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
-    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress)
+    public static Action<SwarmNodeOptions> Read(DockerJoinRequest request, string ownAddress) => Read(request, ownAddress, TryFindAdvertise);
+
+    private static Action<SwarmNodeOptions> Read(DockerEntryRequest request, string ownAddress, Func<string, int, string?> findAdvertise)
     {
-        IPEndPoint listen = FindListen(request.ListenAddr, ownAddress);
-        string? advertise = FindAdvertise(request.AdvertiseAddr, listen.Port);
-        string? dataPath = ReadDataPath(request.DataPathAddr);
+        IPEndPoint listen = AddressResolver.FindListen(request.ListenAddr == DefaultAddress && ownAddress.Length > 0 ? ownAddress : request.ListenAddr);
+        string? advertise = request.AdvertiseAddr.Length == 0 ? null : findAdvertise(request.AdvertiseAddr, listen.Port);
+        string? dataPath = request.DataPathAddr.Length == 0 ? null : AddressResolver.FindDataPath(request.DataPathAddr).ToString();
         NodeSpec.Types.Availability? availability = ReadAvailability(request.Availability);
         return options =>
         {
-            SetAddresses(options, listen, advertise, dataPath);
+            // The option of the node names the machine, and the request selects the port.
+            string own = options.Advertise.Length == 0 ? "" : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
+            (options.Listen, options.Advertise) = (listen.ToString(), advertise ?? own);
+            options.DataPathAddress = dataPath ?? options.DataPathAddress;
             options.Availability = availability ?? options.Availability;
         };
     }
 
-    private static IPEndPoint FindListen(string sent, string ownAddress) =>
-        AddressResolver.FindListen(sent == DefaultAddress && ownAddress.Length > 0 ? ownAddress : sent);
-
-    private static void SetAddresses(SwarmNodeOptions options, IPEndPoint listen, string? advertise, string? dataPath)
-    {
-        // The option of the node names the machine, and the request selects the port.
-        string own = options.Advertise.Length == 0 ? "" : $"{options.Advertise[..options.Advertise.LastIndexOf(':')]}:{listen.Port}";
-        (options.Listen, options.Advertise) = (listen.ToString(), advertise ?? own);
-        options.DataPathAddress = dataPath ?? options.DataPathAddress;
-    }
-
     // Docker ignores a wrong address here, because the managers see the address of the node.
-    private static string? FindAdvertise(string text, int port)
+    private static string? TryFindAdvertise(string text, int port)
     {
         try
         {
-            return text.Length == 0 ? null : AddressResolver.FindAdvertise(text, port).ToString();
+            return AddressResolver.FindAdvertise(text, port).ToString();
         }
         catch (EngineApiException)
         {
@@ -83,15 +70,13 @@ internal static class ClusterSettings
         }
     }
 
-    private static string? ReadDataPath(string text) => text.Length == 0 ? null : AddressResolver.FindDataPath(text).ToString();
-
     private static NodeSpec.Types.Availability? ReadAvailability(string text) => text.ToUpperInvariant() switch
     {
         "" => null,
         "ACTIVE" => NodeSpec.Types.Availability.Active,
         "PAUSE" => NodeSpec.Types.Availability.Pause,
         "DRAIN" => NodeSpec.Types.Availability.Drain,
-        _ => throw Failure($"invalid Availability: \"{text}\""),
+        _ => throw EngineApiException.ServerError($"invalid Availability: \"{text}\""),
     };
 
     private static void CheckNetworks(DockerInitRequest request)
@@ -101,26 +86,24 @@ internal static class ClusterSettings
         {
             if (size > AddressPoolRules.MaxSubnetSize)
             {
-                throw Failure($"subnet size is out of range: {size}");
+                throw EngineApiException.ServerError($"subnet size is out of range: {size}");
             }
 
             if (pools.Find(static pool => !AddressBlock.TryParse(pool.Trim(), out _)) is { } unknown)
             {
-                throw Failure($"invalid base pool {unknown}: invalid CIDR address: {unknown}");
+                throw EngineApiException.ServerError($"invalid base pool {unknown}: invalid CIDR address: {unknown}");
             }
 
             if (pools.Find(pool => IPNetwork.TryParse(pool, out IPNetwork range) && range.PrefixLength > size) is { } small)
             {
-                throw Failure($"invalid CIDR: \"{small}\". Subnet size is too small for pool: {size}");
+                throw EngineApiException.ServerError($"invalid CIDR: \"{small}\". Subnet size is too small for pool: {size}");
             }
         }
 
         if (request.DataPathPort is not 0 and (< DataPath.MinPort or > DataPath.MaxPort))
         {
-            throw Failure($"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
+            throw EngineApiException.ServerError(
+                $"Datapath port number is not in valid range ({DataPath.MinPort}-{DataPath.MaxPort}) : {request.DataPathPort}");
         }
     }
-
-    // Docker has no status for these errors.
-    private static EngineApiException Failure(string text) => new(StatusCodes.Status500InternalServerError, text);
 }

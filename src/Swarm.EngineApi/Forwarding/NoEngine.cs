@@ -2,7 +2,6 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Messages;
 
 namespace Swarm.EngineApi.Forwarding;
 
@@ -22,6 +21,12 @@ internal sealed class NoEngine(string problem) : INodeEngine
     ];
 
     /// <inheritdoc/>
+    public bool IsConfigured => false;
+
+    /// <inheritdoc/>
+    public bool Exists => false;
+
+    /// <inheritdoc/>
     public Task ForwardAsync(EngineRequest request)
     {
         string[] path = EngineTransformer.GetPath(request.Http).Value?.Split('/', StringSplitOptions.RemoveEmptyEntries) ?? [];
@@ -30,14 +35,7 @@ internal sealed class NoEngine(string problem) : INodeEngine
             throw EngineApiException.NoRoute();
         }
 
-        if (!HttpMethods.IsGet(request.Http.Request.Method))
-        {
-            throw EngineApiException.Unavailable(problem);
-        }
-
-        return path is ["system", "df"]
-            ? request.WriteAsync(new DockerDiskUsage { Volumes = DiskUsage.GetVolumes(request) })
-            : throw FindError(path);
+        throw HttpMethods.IsGet(request.Http.Request.Method) ? FindError(path) : EngineApiException.Unavailable(problem);
     }
 
     /// <inheritdoc/>
@@ -49,15 +47,13 @@ internal sealed class NoEngine(string problem) : INodeEngine
     // 'docker inspect NAME' searches for containers, images and so on before services. It continues only after the status 404.
     private EngineApiException FindError(string[] path) => path switch
     {
-        ["containers", var name, "json"] => NotFound($"No such container: {name}"),
-        ["images", _, .., "json"] => NotFound($"No such image: {AddTag(string.Join('/', path[1..^1]))}"),
-        ["plugins", _, .., "json"] => NotFound($"plugin \"{string.Join('/', path[1..^1])}\" not found"),
+        ["containers", var name, "json"] => EngineApiException.NotFound($"No such container: {name}"),
+        ["images", _, .., "json"] => EngineApiException.NotFound($"No such image: {AddTag(string.Join('/', path[1..^1]))}"),
+        ["plugins", _, .., "json"] => EngineApiException.NotFound($"plugin \"{string.Join('/', path[1..^1])}\" not found"),
         ["networks", var name] => EngineApiException.NotFound("network", name),
         ["volumes", var name] => EngineApiException.NotFound("volume", name),
         _ => EngineApiException.Unavailable(problem),
     };
-
-    private static EngineApiException NotFound(string text) => new(StatusCodes.Status404NotFound, text);
 
     private static string AddTag(string image) =>
         image[(image.LastIndexOf('/') + 1)..].Contains(':', StringComparison.Ordinal) ? image : image + ":latest";

@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Hosting.Life;
+using Swarm.Manager;
+using Swarm.Raft;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Hosting;
+
+/// <summary>Starts and stops the manager part of a node, and reports its events. Used only in the node's mailbox.</summary>
+/// <param name="context">The shared objects of the node.</param>
+/// <param name="keys">The keys of the log.</param>
+/// <param name="address">The addresses of this manager.</param>
+/// <param name="managers">The other managers.</param>
+/// <param name="telemetry">Measures the work of the manager part.</param>
+/// <param name="report">Receives events of the manager part, in the node's mailbox.</param>
+internal sealed class ManagerRunner(
+    NodeContext context,
+    NodeKeys keys,
+    ManagerAddress address,
+    KnownManagers managers,
+    NodeTelemetry telemetry,
+    Action<NodeLifeInput> report)
+{
+    /// <summary>The name of the setting for the address on which a manager listens.</summary>
+    public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Listen)";
+
+    private const ulong FirstManagerStream = 1000;
+    private readonly ManagerLogStore _logs = new(context, keys, address, managers);
+    private StartedManager? _part;
+    private volatile StartedManager? _running;
+    private ulong _starts;
+
+    /// <summary>Gets the manager part. Null if it is not running. Thread-safe.</summary>
+    public SwarmManager? Manager => _running?.Manager;
+
+    /// <summary>Gets the replicated log of the manager part, also while the manager part is starting. Null if there is none.</summary>
+    public ManagerConsensus? Consensus => _part?.Consensus;
+
+    /// <summary>Gets the call invoker for the control API of the manager part. Null if it is not running. Thread-safe.</summary>
+    public CallInvoker? ControlApi => _running?.Local.Invoker;
+
+    /// <summary>Gets whether the manager part can forward calls to the leader.</summary>
+    public bool HasLeader => _running is { Stopping.IsCancellationRequested: false } part
+        && part.Manager.ManagerStatuses.Members.Any(static m => m.IsLeader);
+
+    private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    /// <summary>Starts the manager part, and waits until it has the cluster state.</summary>
+    /// <param name="bootstrap">The data of the cluster if this node created it. Null on other managers.</param>
+    /// <param name="isNewCluster">True if this start creates the cluster.</param>
+    /// <param name="stopping">Cancelled when the node stops.</param>
+    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <exception cref="SwarmException">The manager part cannot start. Nothing of it is left.</exception>
+    /// <exception cref="OperationCanceledException">The start was cancelled, or the managers removed this manager.</exception>
+    public async Task StartAsync(
+        ClusterBootstrap? bootstrap, bool isNewCluster, CancellationToken stopping, CancellationToken cancellationToken)
+    {
+        address.Select();
+        Dependencies.Manager.AdvertiseAddress = address.Advertised;
+        StartedManager part = Dependencies.ManagerState is null ? CreateInMemory(bootstrap!)
+            : CreateReplicated(bootstrap, isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken), stopping);
+        _part = part;
+        bool isSaving = false;
+        try
+        {
+            part.Server = await ServeAsync(part.Manager, cancellationToken);
+            if (isNewCluster || Dependencies.ManagerState is null)
+            {
+                isSaving = true;
+                await SaveNewClusterAsync(bootstrap!, cancellationToken);
+            }
+
+            part.Announcer?.Check();
+            await BeginAsync(part, cancellationToken);
+            address.SavePort();
+        }
+        catch (Exception e)
+        {
+            await StopAsync();
+            if (isNewCluster && !(isSaving && e is OperationCanceledException))
+            {
+                // Nothing must remain of a cluster that could not start. After a cancellation, other nodes may already know its token.
+                Dependencies.ManagerState?.Remove();
+                if (isSaving)
+                {
+                    Dependencies.Identity.Clear();
+                }
+            }
+
+            throw;
+        }
+
+        _running = part;
+        part.Telemetry = telemetry.TaskStarts.FollowAsync(part.Manager, Dependencies.Mailboxes.Create("telemetry"), part.Stopping);
+        part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
+        part.Publishing = context.IsDeclared && Dependencies.TokenPublisher is { } publisher
+            ? new JoinPublishing(part.Manager, publisher, Dependencies.Mailboxes.Time, context.Logger).RunAsync(part.Stopping)
+            : Task.CompletedTask;
+    }
+
+    /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
+    public async Task StopAsync()
+    {
+        if (_part is not { } part)
+        {
+            return;
+        }
+
+        (_part, _running) = (null, null);
+        address.Forget();
+        IReadOnlyList<string> others = part.GetOthers(context.Current.NodeId);
+        if (others.Count > 0)
+        {
+            // This manager had the newest list of the managers.
+            managers.Add(others);
+        }
+
+        await part.DisposeAsync();
+    }
+
+    // The node that created the cluster has a file with the root key. After a change of the root, this key is wrong. Only a manager without
+    // a log needs the new key: the log contains it.
+    public void ReplaceRootKey(ByteString rootPem)
+    {
+        INodeIdentityStore identity = Dependencies.Identity;
+        RootCA? root = Manager?.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa;
+        if (Dependencies.ManagerState is null && root is { CaKey.IsEmpty: false } && root.CaCert.Equals(rootPem))
+        {
+            identity.SaveRoot(new CertificateKeyPair(root.CaCert, root.CaKey));
+        }
+        else
+        {
+            identity.RemoveRootKey();
+        }
+    }
+
+    private static async Task BeginAsync(StartedManager part, CancellationToken cancellationToken)
+    {
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, part.Stopping);
+        try
+        {
+            await part.Manager.StartAsync(linked.Token);
+            linked.Token.ThrowIfCancellationRequested();
+        }
+        catch (OperationCanceledException) when (part.Failure is { } reason && !cancellationToken.IsCancellationRequested)
+        {
+            throw new SwarmException(SwarmErrorCode.Unavailable, $"the log of the manager failed: {reason.Message}", reason);
+        }
+    }
+
+    private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) => _logs.OpenAsync(
+        accepted: () => report(new NodeLifeInput.ManagerAccepted()),
+        isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping),
+        cancellationToken);
+
+    private async Task SaveNewClusterAsync(ClusterBootstrap bootstrap, CancellationToken cancellationToken)
+    {
+        Dependencies.Identity.SaveRoot(new CertificateKeyPair(bootstrap.Ca.CertificatePem, bootstrap.Ca.KeyPem));
+        Dependencies.Identity.Save(bootstrap.Node);
+        if (context.IsDeclared)
+        {
+            // Do this before another node can join. After this, no node creates this cluster again.
+            SaveClusterMarker(bootstrap.ClusterId);
+            await (Dependencies.TokenPublisher?.PublishAsync(bootstrap.WorkerToken.Text, [address.Advertised], cancellationToken)
+                ?? ValueTask.CompletedTask);
+        }
+    }
+
+    // If this fails, the published token and the running managers still prevent a second cluster.
+    private void SaveClusterMarker(string clusterId)
+    {
+        try
+        {
+            Dependencies.Identity.SaveClusterMarker(clusterId);
+        }
+        catch (SwarmException e)
+        {
+            HostingLog.MarkNotKept(context.Logger, e.Message);
+        }
+    }
+
+    private Task<IAsyncDisposable> ServeAsync(SwarmManager manager, CancellationToken cancellationToken)
+    {
+        var options = new RpcServerOptions
+        {
+            RemoteAddress = address.Listen,
+            RemoteAddressSetting = RemoteAddressSetting,
+            RemoteServices = manager.RemoteServices,
+            ControlSocketPath = context.Options.ListenControlApi.Length > 0 ? context.Options.ListenControlApi : null,
+            ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.ListenControlApi)",
+            LocalServices = manager.LocalServices,
+            IsBlacklisted = manager.IsBlacklisted,
+            IsLastCertificate = manager.IsLastCertificate,
+            WorkerClientRole = manager.GetWorkerClientRole,
+            Time = context.Time,
+        };
+        return Dependencies.Transport.ServeAsync(options, context.Credentials, cancellationToken);
+    }
+
+    private StartedManager CreateInMemory(ClusterBootstrap bootstrap)
+    {
+        Mailbox mailbox = Dependencies.Mailboxes.Create("log");
+        var log = Dependencies.Proposer is { } create ? new InMemoryClusterLog(create(mailbox)) : new InMemoryClusterLog(mailbox);
+        return Create(log, bootstrap, new SeededRandom(Dependencies.Seed, 1).NextUInt64());
+    }
+
+    private StartedManager CreateReplicated(ClusterBootstrap? bootstrap, ManagerDisk disk, CancellationToken stopping)
+    {
+        // These random numbers identify requests. They must not repeat after this node becomes a manager again.
+        var random = new SeededRandom(Dependencies.Seed, FirstManagerStream + _starts++);
+        IMailboxFactory mailboxes = Dependencies.Mailboxes;
+        RaftWorkQueues? workQueues = mailboxes is ThreadPoolMailboxFactory ? null : MailboxWorkQueue.CreateAll(mailboxes);
+        var connector = new OwnAddressConnector(context.CreateConnector(), address);
+        var consensus = new ManagerConsensus(
+            Dependencies.Consensus, disk, connector, mailboxes, random.NextUInt64(), workQueues, Dependencies.Loggers)
+        {
+            UnlockKeyChanged = change => context.Mailbox.Post(() => keys.Reprotect(!change.WasLocked && change.IsLocked, stopping)),
+            FindManagers = cancel => context.Mailbox.RunAsync(() => managers.FindAsync(isRequired: false, cancel)),
+        };
+        StartedManager part = Create(consensus, bootstrap, random.NextUInt64());
+        var announcer = new AddressAnnouncer(context, address, part.Manager, consensus);
+        part.Announcer = announcer;
+        consensus.Members.Removed += (_, _) => Post(part, () => OnMemberRemoved(part, consensus));
+        consensus.Members.Changed += (_, _) => Post(part, () =>
+        {
+            if (consensus.Members.IsRemoved(consensus.RaftId))
+            {
+                OnMemberRemoved(part, consensus);
+            }
+            else
+            {
+                announcer.Check();
+            }
+        });
+        consensus.Proposer.HasFailed += (_, _) => Post(part, () =>
+        {
+            // If the manager part is still starting, its start fails now and reports the reason.
+            Exception reason = consensus.Proposer.Failure!;
+            bool isRunning = _running == part;
+            part.RequestStop(reason);
+            if (isRunning)
+            {
+                report(new NodeLifeInput.ManagerLogFailed(reason));
+            }
+        });
+        return part;
+    }
+
+    private StartedManager Create(ClusterLog log, ClusterBootstrap? bootstrap, ulong seed)
+    {
+        var manager = new SwarmManager(
+            Dependencies.Manager,
+            log,
+            context.Current.NodeId,
+            bootstrap,
+            Dependencies.Mailboxes,
+            Dependencies.Ids,
+            Dependencies.Issuer,
+            seed,
+            Dependencies.Loggers);
+        return new StartedManager(manager, log, new LocalControl(manager, context.Credentials, Dependencies.Mailboxes));
+    }
+
+    private void OnMemberRemoved(StartedManager part, ManagerConsensus consensus)
+    {
+        if (!part.Stopping.IsCancellationRequested)
+        {
+            part.RequestStop(null);
+            report(new NodeLifeInput.MemberRemoved(consensus.Members.IsNodeRemoved));
+        }
+    }
+
+    // An event can arrive after the manager part has stopped.
+    private void Post(StartedManager part, Action work) => context.Mailbox.Post(() =>
+    {
+        if (_part == part)
+        {
+            work();
+        }
+    });
+}
+
+/// <summary>The manager part of a running node, with everything that must be stopped in order. Used only in the node's mailbox.</summary>
+internal sealed class StartedManager(SwarmManager manager, ClusterLog log, LocalControl local) : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _stopping = new();
+
+    public SwarmManager Manager => manager;
+
+    public LocalControl Local => local;
+
+    /// <summary>Gets the replicated log. Null if the log is in memory.</summary>
+    public ManagerConsensus? Consensus => log as ManagerConsensus;
+
+    /// <summary>Gets or sets the server for other nodes. Null before it is started.</summary>
+    public IAsyncDisposable? Server { get; set; }
+
+    /// <summary>Gets or sets the object that reports a new address of this manager. Null if the log is in memory.</summary>
+    public AddressAnnouncer? Announcer { get; set; }
+
+    /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
+    public WorkerIntroducer? Introducer { get; set; }
+
+    /// <summary>Gets or sets the work that publishes the join tokens. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task Publishing { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets or sets the work that measures the start of tasks. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    public Task Telemetry { get; set; } = Task.CompletedTask;
+
+    /// <summary>Gets a token that is cancelled when the manager part must stop, for any reason.</summary>
+    public CancellationToken Stopping => _stopping.Token;
+
+    /// <summary>Gets the error with which the log failed. Null if the log works, or if the manager was removed from the group.</summary>
+    public Exception? Failure { get; private set; }
+
+    /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
+    /// <param name="nodeId">The id of this node.</param>
+    public IReadOnlyList<string> GetOthers(string nodeId) => Consensus is { Members: { } members }
+        ? [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)]
+        : [];
+
+    /// <summary>Requests the stop of the manager part and cancels everything that waits for it.</summary>
+    public void RequestStop(Exception? failure)
+    {
+        Failure ??= failure;
+        _stopping.Cancel();
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        // Stop each part, even if another part fails to stop.
+        _stopping.Cancel();
+        try
+        {
+            await (Announcer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await Publishing;
+            await Telemetry;
+            await (Introducer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            await local.DisposeAsync();
+            await (Server?.DisposeAsync() ?? ValueTask.CompletedTask);
+        }
+        finally
+        {
+            try
+            {
+                await manager.DisposeAsync();
+            }
+            finally
+            {
+                await log.DisposeAsync();
+                _stopping.Dispose();
+            }
+        }
+    }
+}

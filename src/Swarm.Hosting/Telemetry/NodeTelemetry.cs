@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Collections.Immutable;
+using System.Diagnostics;
+using System.Diagnostics.Metrics;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Security;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The status, metrics and activities of a node. docs/observability.md lists them. Metrics are computed only if someone collects them.
+/// Thread-safe.
+/// </summary>
+internal sealed class NodeTelemetry : IDisposable
+{
+    public static readonly ActivitySource Activities = new(SwarmTelemetry.Hosting);
+
+    public volatile SwarmNodePhase Phase;
+    public volatile SwarmNodeState State;
+
+    /// <summary>The reason why the node is locked or cannot start. Otherwise empty.</summary>
+    public volatile string StateReason = "";
+
+    /// <summary>The reason why the manager part is not running although the node must be a manager. Otherwise empty.</summary>
+    public volatile string ManagerProblem = "";
+
+    // The start of a task can include the download of an image.
+    private static readonly InstrumentAdvice<double> StartDurations = new()
+    {
+        HistogramBucketBoundaries = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 600],
+    };
+
+    private readonly NodeContext _context;
+    private readonly Meter _meter;
+    private readonly Meter _swarmKitMeter;
+    private readonly bool _ownsMeter;
+    private readonly Counter<long> _sessionsOpened;
+    private readonly Counter<long> _sessionsLost;
+    private readonly Counter<long> _renewals;
+    private volatile SessionState _session = new("", "");
+    private volatile string _renewalProblem = "";
+    private ImmutableSortedDictionary<string, string> _executors = ImmutableSortedDictionary.Create<string, string>(StringComparer.Ordinal);
+
+    public NodeTelemetry(NodeContext context)
+    {
+        _context = context;
+        IMeterFactory? meters = context.Dependencies.Meters;
+        _ownsMeter = meters is null;
+        _meter = meters?.Create(new MeterOptions(SwarmTelemetry.Hosting)) ?? new Meter(SwarmTelemetry.Hosting);
+        _sessionsOpened = _meter.CreateCounter<long>("swarm.node.sessions.opened", "{session}", "Sessions with a manager");
+        _sessionsLost = _meter.CreateCounter<long>("swarm.node.sessions.lost", "{session}", "Sessions that failed or could not be opened");
+        _renewals = _meter.CreateCounter<long>("swarm.node.certificate.renewals", "{renewal}", "Renewals of the certificate");
+        _meter.CreateObservableGauge("swarm.node.ready", Ready, "{node}", "1 if the node can run tasks and accept requests, otherwise 0");
+        _meter.CreateObservableGauge("swarm.node.certificate.remaining", CertificateRemaining, "s", "Time until the certificate expires");
+        _meter.CreateObservableGauge("swarm.node.tasks", Tasks, "{task}", "Tasks on the node by state, until they are deleted");
+        _swarmKitMeter = meters?.Create(new MeterOptions(SwarmTelemetry.SwarmKit)) ?? new Meter(SwarmTelemetry.SwarmKit);
+        new SwarmKitMetrics(
+            () => Manager(),
+            () => (_context.Credentials.Current?.Organization ?? "", _context.Credentials.Current?.NodeId ?? "")).AddTo(_swarmKitMeter);
+        TaskStarts = new TaskStarts(
+            _meter.CreateHistogram(
+                "swarm.cluster.task.start.duration", "s", "Time from the creation of a task until it runs", null, StartDurations),
+            NodeTags);
+        new ClusterMetrics(() => Phase == SwarmNodePhase.Running ? Manager() : null, NodeTags, context.Time).AddTo(_meter);
+    }
+
+    /// <summary>Gets the object that measures the start of tasks on the leader.</summary>
+    public TaskStarts TaskStarts { get; }
+
+    /// <summary>Gets or sets a function that returns the running manager part. Null if there is none.</summary>
+    public Func<SwarmManager?> Manager { get; set; } = static () => null;
+
+    /// <summary>Gets or sets a function that returns the addresses of all managers by the ids of their nodes.</summary>
+    public Func<IReadOnlyDictionary<string, string>> ManagerAddresses { get; set; } =
+        static () => ImmutableSortedDictionary<string, string>.Empty;
+
+    /// <summary>Gets or sets a function that returns the number of tasks of the running agent, by state.</summary>
+    public Func<IReadOnlyDictionary<TaskState, int>> TaskCounts { get; set; } = static () => ImmutableDictionary<TaskState, int>.Empty;
+
+    /// <summary>Gets or sets a function that returns why the node cannot run new tasks. Empty if there is no problem.</summary>
+    public Func<string> AgentProblem { get; set; } = static () => "";
+
+    /// <summary>Gets the address of the manager with which the agent has a session. Empty if there is no session.</summary>
+    public string SessionManager => _session.Manager;
+
+    /// <summary>Forgets the problems of an earlier cluster.</summary>
+    public void Reset()
+    {
+        _session = new SessionState("", "");
+        (_renewalProblem, ManagerProblem, StateReason) = ("", "", "");
+    }
+
+    public void SessionOpened(string manager)
+    {
+        _session = new SessionState(manager, "");
+        _sessionsOpened.Add(1, NodeTags());
+    }
+
+    public void SessionLost(string reason)
+    {
+        _session = new SessionState("", reason);
+        _sessionsLost.Add(1, NodeTags());
+    }
+
+    /// <summary>Records the result of a certificate renewal.</summary>
+    /// <param name="problem">The reason of a failure. Empty if the renewal succeeded.</param>
+    public void Renewal(string problem)
+    {
+        _renewalProblem = problem;
+        _renewals.Add(1, [.. NodeTags(), new("outcome", problem.Length == 0 ? "renewed" : "failed")]);
+    }
+
+    /// <summary>Records whether an executor could describe what it can run.</summary>
+    public void ExecutorDescribed(string executor, string problem) =>
+        ImmutableInterlocked.Update(ref _executors, static (all, one) => all.SetItem(one.executor, one.problem), (executor, problem));
+
+    public SwarmNodeStatus Status()
+    {
+        SessionState session = _session;
+        SwarmManager? manager = Manager();
+        NodeCredentials? credentials = _context.Credentials.Current;
+        return new SwarmNodeStatus(
+            Phase,
+            credentials?.NodeId ?? "",
+            credentials?.Organization ?? "",
+            credentials?.Role ?? NodeRole.Worker,
+            Phase == SwarmNodePhase.Running ? session.Manager : "",
+            manager is not null,
+            manager is not null && manager.ManagerStatuses.Members.Any(m => m.IsLeader),
+            session.Problem)
+        {
+            State = State,
+            StateReason = StateReason,
+            CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
+            CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
+            CertificateProblem = _renewalProblem,
+            ManagerProblem = ManagerProblem,
+            AgentProblem = AgentProblem(),
+            Managers = State is SwarmNodeState.Worker or SwarmNodeState.Manager
+                ? ManagerAddresses()
+                : ImmutableSortedDictionary<string, string>.Empty,
+            Executors = Volatile.Read(ref _executors),
+        };
+    }
+
+    public void Dispose()
+    {
+        // A factory disposes its own meters.
+        if (_ownsMeter)
+        {
+            _meter.Dispose();
+            _swarmKitMeter.Dispose();
+        }
+    }
+
+    private KeyValuePair<string, object?>[] NodeTags() =>
+        [new("swarm.node.id", _context.Credentials.Current?.NodeId ?? ""), new("swarm.node.name", _context.Options.NodeName)];
+
+    private IEnumerable<Measurement<long>> Ready() =>
+        Phase == SwarmNodePhase.Stopped ? [] : [new Measurement<long>(Status().IsReady ? 1 : 0, NodeTags())];
+
+    private IEnumerable<Measurement<long>> Tasks() => TaskCounts().Select(
+        c => new Measurement<long>(c.Value, [.. NodeTags(), new("state", c.Key.ToString().ToLowerInvariant())]));
+
+    private IEnumerable<Measurement<double>> CertificateRemaining() => _context.Credentials.Current is { } current
+        ? [new Measurement<double>((current.NotAfter - _context.Time.GetUtcNow()).TotalSeconds, NodeTags())]
+        : [];
+
+    private sealed record SessionState(string Manager, string Problem);
+}

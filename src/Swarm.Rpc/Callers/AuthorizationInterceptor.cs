@@ -1,0 +1,97 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Grpc.Core.Interceptors;
+
+namespace Swarm.Rpc;
+
+/// <summary>
+/// Server interceptor that identifies the caller and rejects callers that may not call the method. The service reads the identity of the
+/// caller with <see cref="ServerCallContextExtensions.GetCaller"/>.
+/// </summary>
+/// <remarks>
+/// A certificate is accepted if it belongs to this cluster (O), names a role (OU) and has not expired. Its node must not be removed from
+/// the cluster, and its client must not be revoked. While a client receives a stream, this is checked again for each message. A manager
+/// that forwards a call also sends the identity of the original caller. That identity is ignored if the sender is not a manager.
+/// Thread-safe.
+/// </remarks>
+internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
+{
+    /// <inheritdoc/>
+    public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
+        TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
+    {
+        Authorize(context);
+        return continuation(request, context);
+    }
+
+    /// <inheritdoc/>
+    public override Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
+        IAsyncStreamReader<TRequest> requestStream,
+        ServerCallContext context,
+        ClientStreamingServerMethod<TRequest, TResponse> continuation)
+    {
+        Authorize(context);
+        return continuation(requestStream, context);
+    }
+
+    /// <inheritdoc/>
+    public override Task ServerStreamingServerHandler<TRequest, TResponse>(
+        TRequest request,
+        IServerStreamWriter<TResponse> responseStream,
+        ServerCallContext context,
+        ServerStreamingServerMethod<TRequest, TResponse> continuation) =>
+        continuation(request, CheckMessages(responseStream, Authorize(context), context), context);
+
+    /// <inheritdoc/>
+    public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
+        IAsyncStreamReader<TRequest> requestStream,
+        IServerStreamWriter<TResponse> responseStream,
+        ServerCallContext context,
+        DuplexStreamingServerMethod<TRequest, TResponse> continuation) =>
+        continuation(requestStream, CheckMessages(responseStream, Authorize(context), context), context);
+
+    private CallerIdentity Authorize(ServerCallContext context)
+    {
+        CallerIdentity caller = authorizer.AuthorizeCall(getPeer(context), context.Method, context.RequestHeaders);
+        context.SetCaller(caller);
+        return caller;
+    }
+
+    // A stream can stay open for days. The streams of nodes end with their sessions.
+    private IServerStreamWriter<T> CheckMessages<T>(IServerStreamWriter<T> responses, CallerIdentity caller, ServerCallContext context)
+    {
+        if (!caller.Role.IsClient())
+        {
+            return responses;
+        }
+
+        PeerIdentity peer = getPeer(context);
+        return new CheckedStreamWriter<T>(responses, () => authorizer.CheckOpenCall(caller, peer));
+    }
+}
+
+/// <summary>
+/// Runs a check before each message of a response stream. If the check throws, the message is not sent and the call ends.
+/// </summary>
+/// <param name="inner">The response stream.</param>
+/// <param name="check">The check.</param>
+internal sealed class CheckedStreamWriter<T>(IServerStreamWriter<T> inner, Action check) : IServerStreamWriter<T>
+{
+    public WriteOptions? WriteOptions
+    {
+        get => inner.WriteOptions;
+        set => inner.WriteOptions = value;
+    }
+
+    public Task WriteAsync(T message)
+    {
+        check();
+        return inner.WriteAsync(message);
+    }
+
+    public Task WriteAsync(T message, CancellationToken cancellationToken)
+    {
+        check();
+        return inner.WriteAsync(message, cancellationToken);
+    }
+}

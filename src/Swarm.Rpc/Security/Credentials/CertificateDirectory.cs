@@ -1,0 +1,339 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Core;
+
+namespace Swarm.Security;
+
+/// <summary>
+/// The directory in which a node stores its certificate, its key and the root certificate. The file names are the same as in SwarmKit.
+/// </summary>
+/// <remarks>
+/// Each file has mode 0600 and is replaced atomically: the new content is written to a second file, flushed to disk and renamed. If a crash
+/// interrupts a save, the next load completes the save or ignores it. Only one process may use the directory. Not thread-safe.
+/// </remarks>
+public sealed class CertificateDirectory
+{
+    /// <summary>The file name of the root certificates.</summary>
+    public const string RootFile = "swarm-root-ca.crt";
+
+    /// <summary>The file name of the root key. Only managers have this file.</summary>
+    internal const string RootKeyFile = "swarm-root-ca.key";
+
+    /// <summary>The file name of the node certificate.</summary>
+    public const string CertificateFile = "swarm-node.crt";
+
+    /// <summary>The file name of the node key.</summary>
+    public const string KeyFile = "swarm-node.key";
+
+    // One digest of a former root certificate in each line. A node can be started with the join token that it got long ago.
+    private const string FormerRootsFile = "swarm-former-roots";
+    private const int MaxFormerRoots = 100;
+
+    private const int MaxFileSize = 1024 * 1024;
+    private readonly ICertificateIssuer _issuer;
+
+    /// <summary>Creates an object for a directory. This does not read or create any file.</summary>
+    /// <param name="path">The path of the directory. The first save creates it with mode 0700.</param>
+    /// <param name="issuer">Reads the certificates.</param>
+    public CertificateDirectory(string path, ICertificateIssuer issuer)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        Path = System.IO.Path.GetFullPath(path);
+        _issuer = issuer;
+    }
+
+    /// <summary>Gets the absolute path of the directory.</summary>
+    public string Path { get; }
+
+    /// <summary>
+    /// Gets or sets the protector that encrypts the private keys of a locked manager. Default: null, so the keys are not encrypted and only
+    /// file permissions protect them. If the stored keys do not have the form that the protector requires, the next load writes them again.
+    /// </summary>
+    public IKeyProtector? Protector { get; set; }
+
+    /// <summary>Gets whether the stored node key is encrypted. An encrypted key can only be read with a <see cref="Protector"/>.</summary>
+    /// <exception cref="SwarmException">PermissionDenied or FailedPrecondition: the key file cannot be read.</exception>
+    public bool IsKeyEncrypted => Read(KeyFile) is { } key && EncryptedKeyPem.IsEncrypted(key);
+
+    /// <summary>Reads the credentials.</summary>
+    /// <param name="expected">
+    /// The join token with which the node was started. It must belong to the stored root certificate, or to a former root certificate of the
+    /// cluster. Null if there is no token.
+    /// </param>
+    /// <returns>The credentials. Null if the directory contains none.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: files are damaged or missing, or they belong to another cluster than the token. PermissionDenied: this user
+    /// cannot read the files.
+    /// </exception>
+    public NodeCredentials? Load(JoinToken? expected = null)
+    {
+        ByteString? certificate = Read(CertificateFile);
+        ByteString? key = ReadKey(KeyFile, out bool isCurrent);
+        ByteString? root = Read(RootFile);
+        if (certificate is null && key is null && Read(CertificateFile + SafeFile.NewSuffix) is null)
+        {
+            return null;
+        }
+
+        (certificate, key, root) = FinishInterruptedSave(certificate, key, root);
+        if (certificate is null || key is null || root is null)
+        {
+            string missing = certificate is null ? CertificateFile : key is null ? KeyFile : RootFile;
+            throw Damaged($"the file {missing} is missing");
+        }
+
+        if (expected is not null && !expected.Matches(root) && !ReadFormerRoots().Contains(expected.RootDigest))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition,
+                $"the state directory {Path} belongs to another cluster than the join token. "
+                + "To join the new cluster, stop the node and run 'swarmd leave --force' with the same options, or use an empty directory.");
+        }
+
+        NodeCredentials credentials;
+        try
+        {
+            credentials = NodeCredentials.Create(_issuer, new CertificateKeyPair(certificate, key), root);
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
+        {
+            throw Damaged(e.Message, e);
+        }
+
+        if (!isCurrent)
+        {
+            Rewrite(KeyFile, key);
+        }
+
+        return credentials;
+    }
+
+    /// <summary>
+    /// Writes the private keys again in the form that <see cref="Protector"/> requires. Call this method after the manager was locked or
+    /// unlocked, or after its unlock key changed. If a crash interrupts it, the next load completes the work.
+    /// </summary>
+    /// <exception cref="SwarmException">See <see cref="Load"/> and <see cref="Save"/>.</exception>
+    public void Reprotect()
+    {
+        _ = Load();
+        _ = LoadRoot();
+        Guard("write", () =>
+        {
+            // Delete the second files of an interrupted write, because they can contain unencrypted keys. After a load they are not needed.
+            foreach (string name in new[] { KeyFile, RootKeyFile })
+            {
+                System.IO.File.Delete(File(name) + SafeFile.NewSuffix);
+            }
+        });
+    }
+
+    /// <summary>Writes the credentials atomically.</summary>
+    /// <param name="credentials">The credentials.</param>
+    /// <exception cref="SwarmException">
+    /// PermissionDenied: this user cannot write to the directory. FailedPrecondition: the disk reports another error.
+    /// </exception>
+    public void Save(NodeCredentials credentials)
+    {
+        ArgumentNullException.ThrowIfNull(credentials);
+        Guard("write", () =>
+        {
+            MakeDirectory();
+            KeepFormerRoot(credentials.RootPem);
+            SafeFile.WriteNew(File(KeyFile), Protect(credentials.Pair.KeyPem).Span);
+            SafeFile.WriteNew(File(RootFile), credentials.RootPem.Span);
+            SafeFile.WriteNew(File(CertificateFile), credentials.Pair.CertificatePem.Span);
+            SafeFile.SyncDirectory(Path);
+            CommitNewFiles();
+        });
+    }
+
+    /// <summary>Writes the root certificate and its key. Only managers may call this method.</summary>
+    /// <param name="root">The root certificate and its key.</param>
+    /// <exception cref="SwarmException">The directory cannot be written.</exception>
+    public void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
+    {
+        MakeDirectory();
+        foreach ((string name, ByteString content) in new[] { (RootKeyFile, Protect(root.KeyPem)), (RootFile, root.CertificatePem) })
+        {
+            SafeFile.WriteNew(File(name), content.Span);
+            SafeFile.ReplaceWithNew(File(name));
+        }
+
+        SafeFile.SyncDirectory(Path);
+    });
+
+    /// <summary>Reads the root certificate and its key.</summary>
+    /// <returns>The root certificate and its key. Null if there is no root key.</returns>
+    /// <exception cref="SwarmException">The files are damaged or cannot be read.</exception>
+    public CertificateKeyPair? LoadRoot()
+    {
+        ByteString? key = ReadKey(RootKeyFile, out bool isCurrent);
+        if (key is null)
+        {
+            return null;
+        }
+
+        ByteString root = Read(RootFile) ?? throw Damaged($"the file {RootFile} is missing");
+        if (!_issuer.IsKeyOf(root, key))
+        {
+            throw Damaged($"{RootKeyFile} does not belong to {RootFile}");
+        }
+
+        if (!isCurrent)
+        {
+            Rewrite(RootKeyFile, key);
+        }
+
+        return new CertificateKeyPair(root, key);
+    }
+
+    /// <summary>Deletes the root key. A manager that becomes a worker calls this method.</summary>
+    public void RemoveRootKey() => Guard("write", () =>
+    {
+        if (Directory.Exists(Path))
+        {
+            System.IO.File.Delete(File(RootKeyFile));
+        }
+    });
+
+    /// <summary>Deletes all files that <see cref="Save"/> and <see cref="SaveRoot"/> wrote.</summary>
+    public void Clear() => Guard("write", () =>
+    {
+        if (!Directory.Exists(Path))
+        {
+            return;
+        }
+
+        foreach (string name in new[] { CertificateFile, KeyFile, RootKeyFile, RootFile, FormerRootsFile })
+        {
+            System.IO.File.Delete(File(name));
+            System.IO.File.Delete(File(name) + SafeFile.NewSuffix);
+        }
+    });
+
+    // All three new files were on disk before the first file was renamed. So if the key is already the new one but the certificate is the
+    // old one, the new certificate still exists and can be renamed. If nothing was renamed yet, the old certificate and key match.
+    private (ByteString? Certificate, ByteString? Key, ByteString? Root) FinishInterruptedSave(
+        ByteString? certificate, ByteString? key, ByteString? root)
+    {
+        if (certificate is not null && key is not null && _issuer.IsKeyOf(certificate, key))
+        {
+            return (certificate, key, root);
+        }
+
+        ByteString? newCertificate = Read(CertificateFile + SafeFile.NewSuffix);
+        ByteString? newKey = ReadKey(KeyFile + SafeFile.NewSuffix, out _) ?? key;
+        if (newCertificate is null || newKey is null || !_issuer.IsKeyOf(newCertificate, newKey))
+        {
+            return (certificate, key, root);
+        }
+
+        Guard("write", CommitNewFiles);
+        return (Read(CertificateFile), ReadKey(KeyFile, out _), Read(RootFile));
+    }
+
+    private string[] ReadFormerRoots() =>
+        (Read(FormerRootsFile)?.ToStringUtf8() ?? "").Split('\n', StringSplitOptions.RemoveEmptyEntries);
+
+    private void KeepFormerRoot(ByteString next)
+    {
+        if (Read(RootFile) is { } root && !root.Equals(next) && JoinToken.DigestOf(root) is var digest && !ReadFormerRoots().Contains(digest))
+        {
+            string[] digests = [.. ReadFormerRoots().TakeLast(MaxFormerRoots - 1), digest];
+            SafeFile.WriteNew(File(FormerRootsFile), ByteString.CopyFromUtf8(string.Join('\n', digests)).Span);
+            SafeFile.ReplaceWithNew(File(FormerRootsFile));
+        }
+    }
+
+    private ByteString Protect(ByteString keyPem) => Protector?.Protect(keyPem) ?? keyPem;
+
+    private ByteString? ReadKey(string name, out bool isCurrent)
+    {
+        isCurrent = true;
+        if (Read(name) is not { } stored)
+        {
+            return null;
+        }
+
+        if (Protector is { } protector)
+        {
+            return protector.Unprotect(stored, out isCurrent);
+        }
+
+        return !EncryptedKeyPem.IsEncrypted(stored)
+            ? stored
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition,
+                $"the key in {File(name)} is encrypted, because this node is a locked manager. Start it with its unlock key "
+                + "(--unlock-key SWMKEY-1-…, in C#: SwarmNodeOptions.UnlockKey) and with the file that contains its encrypted keys.");
+    }
+
+    private void Rewrite(string name, ByteString keyPem) => Guard("write", () =>
+    {
+        SafeFile.WriteNew(File(name), Protect(keyPem).Span);
+        SafeFile.ReplaceWithNew(File(name));
+        SafeFile.SyncDirectory(Path);
+    });
+
+    private void CommitNewFiles()
+    {
+        SafeFile.ReplaceWithNew(File(KeyFile));
+        SafeFile.ReplaceWithNew(File(RootFile));
+        SafeFile.ReplaceWithNew(File(CertificateFile));
+        SafeFile.SyncDirectory(Path);
+    }
+
+    private string File(string name) => System.IO.Path.Combine(Path, name);
+
+    private void MakeDirectory()
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            Directory.CreateDirectory(Path);
+        }
+        else
+        {
+            Directory.CreateDirectory(Path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        }
+    }
+
+    private ByteString? Read(string name)
+    {
+        string path = File(name);
+        ByteString? content = null;
+        Guard("read", () =>
+        {
+            if (!System.IO.File.Exists(path))
+            {
+                return;
+            }
+
+            if (new FileInfo(path).Length > MaxFileSize)
+            {
+                throw Damaged($"the file {name} is larger than {MaxFileSize} bytes");
+            }
+
+            content = ByteString.CopyFrom(System.IO.File.ReadAllBytes(path));
+        });
+        return content;
+    }
+
+    private void Guard(string verb, Action work)
+    {
+        try
+        {
+            work();
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new SwarmException(SwarmErrorCode.PermissionDenied,
+                $"this user cannot {verb} the state directory {Path}: {e.Message}", e);
+        }
+        catch (IOException e)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"cannot {verb} the state directory {Path}: {e.Message}", e);
+        }
+    }
+
+    private SwarmException Damaged(string what, Exception? cause = null) => new(SwarmErrorCode.FailedPrecondition,
+        $"the certificates in {Path} are damaged: {what}. Restore the files. "
+        + "If other managers run, you can also copy the directory, empty it, and join again.", cause);
+}
