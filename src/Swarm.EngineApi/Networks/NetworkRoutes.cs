@@ -48,7 +48,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
             {
                 own.Add(network.Id);
                 DockerNetworkResource resource = NetworkResourceMapping.ToDocker(network);
-                if (Matches(resource, filters) && (isUnused is null || isUnused == (NetworkUse.FindUser(state, network.Id) is null)))
+                if (Matches(resource, filters) && (isUnused is null || isUnused == (NetworkUsers.FindUser(state, network.Id) is null)))
                 {
                     networks.Add(EngineJson.ToElement(resource));
                 }
@@ -146,7 +146,7 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
         List<string> removed = [];
         DateTimeOffset? until = filters["until"].Count == 0 ? null : UnixTime.ParseUntil(filters["until"][0], time);
         foreach (Network network in ClusterObjects.InOrder(state?.All<Network>() ?? []).Where(n =>
-            !IsPredefined(n) && !n.IsIngress() && NetworkUse.FindUser(state!, n.Id) is null
+            !IsPredefined(n) && !n.IsIngress() && NetworkUsers.FindUser(state!, n.Id) is null
             && filters.MatchesLabels("label", n.Spec?.Annotations?.Labels)
             && !(filters.Has("label!") && filters.MatchesLabels("label!", n.Spec?.Annotations?.Labels))
             && (until is null || n.Meta?.CreatedAt?.ToDateTimeOffset() < until)))

@@ -34,11 +34,7 @@ public sealed class ConstraintEnforcer : IController
     public string Name => "constraint-enforcer";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        context.ForEach<Node>(node => _nodes.Add(node.Id));
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<Node>(node => _nodes.Add(node.Id));
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -56,11 +52,10 @@ public sealed class ConstraintEnforcer : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (_nodes.TryPeek(out string? id))
         {
             // A task on an invalid node leaves that node anyway.
-            if (context.Head.Get<Node>(id) is { } node && !NodeRules.IsInvalid(node))
+            if (context.Head.Get<Node>(id) is { } node && !NodeDrain.MustBeEmpty(node))
             {
                 foreach ((ApiTask task, string reason) in Violations(node, context.Head).ToList())
                 {

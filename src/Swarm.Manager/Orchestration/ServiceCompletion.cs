@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Store;
@@ -82,5 +81,5 @@ public static class ServiceCompletion
     private static bool IsFinished(Service service, SlotTasks slot, IStoreReader state) =>
         slot.Newest is { } newest
         && !RestartSupervisor.ShouldRestart(newest, slot)
-        && !TaskDirtiness.IsDirty(newest, service, newest.NodeId.Length > 0 ? state.Get<Node>(newest.NodeId) : null);
+        && !TaskFreshness.IsDirty(newest, service, newest.NodeId.Length > 0 ? state.Get<Node>(newest.NodeId) : null);
 }

@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The gRPC service that tells nodes which logs to send, and receives these logs. <see cref="LogsService"/> is the service for readers. It
+/// runs a deterministic state machine in its mailbox. Thread-safe.
+/// </summary>
+public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable, IStartable
+{
+    private readonly LogBrokerCore _core;
+    private readonly Reactor _reactor;
+
+    /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
+    /// <param name="writer">The writer of the store.</param>
+    /// <param name="options">Settings of the service. The constructor checks them.</param>
+    /// <param name="mailbox">Runs the work of the service.</param>
+    /// <param name="ids">Creates the ids of subscriptions.</param>
+    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <exception cref="ArgumentException">A setting is out of range.</exception>
+    public LogBrokerService(StoreWriter writer, LogBrokerOptions options, Mailbox mailbox, IIdGenerator ids, ILogger? logger = null)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.Validate();
+        _core = new LogBrokerCore(options, ids);
+        _reactor = new Reactor(writer, mailbox, _core, logger);
+    }
+
+    /// <summary>Starts to process changes of the store.</summary>
+    public void Start() => _reactor.Start();
+
+    /// <inheritdoc/>
+    public override Task ListenSubscriptions(
+        ListenSubscriptionsRequest request, IServerStreamWriter<SubscriptionMessage> responseStream, ServerCallContext context)
+    {
+        string nodeId = context.GetCaller().NodeId;
+        return _reactor.ServeAsync(responseStream, (stream, _) => _core.Listen(stream, nodeId), context.CancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public override Task<PublishLogsResponse> PublishLogs(IAsyncStreamReader<PublishLogsMessage> requestStream, ServerCallContext context)
+    {
+        string nodeId = context.GetCaller().NodeId;
+        return _reactor.Mailbox.RunAsync(async () =>
+        {
+            long number = _reactor.NextNumber();
+            try
+            {
+                while (await requestStream.MoveNext(context.CancellationToken))
+                {
+                    await PublishAsync(number, nodeId, requestStream.Current, context.CancellationToken);
+                }
+            }
+            finally
+            {
+                _reactor.Step(now => _core.OnPublisherClosed(number, nodeId, now));
+            }
+
+            return new PublishLogsResponse();
+        });
+    }
+
+    /// <inheritdoc/>
+    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+
+    internal Task SubscribeAsync(
+        SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> writer, CancellationToken cancellationToken) =>
+        _reactor.ServeAsync(writer, (stream, now) => _core.Subscribe(stream, request.Selector, request.Options, now), cancellationToken);
+
+    private async Task PublishAsync(long number, string nodeId, PublishLogsMessage message, CancellationToken cancellationToken)
+    {
+        while (!_reactor.Step(now => _core.Publish(number, nodeId, message, now)))
+        {
+            // While this call waits, it reads no messages. The node's stream becomes full, so the node also waits.
+            await _reactor.WaitForResponseAsync<object>(number, input: null, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,171 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration.Slots;
+using Swarm.Orchestration.Updates;
+using Swarm.Orchestration.Work;
+using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Orchestration;
+
+/// <summary>Decides whether a new task replaces a task, and when the new task may start.</summary>
+/// <remarks>The decisions depend only on the tasks of the slot. So a new leader makes the same decisions.</remarks>
+internal static class RestartSupervisor
+{
+    /// <summary>Whether the work of a task ended without a request to stop.</summary>
+    public static bool EndedByItself(ApiTask task) => task.ObservedState() switch
+    {
+        // When a machine shuts down, many containers exit with 0. A job does not run again, because it can really be complete.
+        TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
+        TaskState.Failed => !NodeReturn.HasContinued(task),
+        TaskState.Rejected => !ConstraintEnforcer.HasRejected(task),
+        _ => false,
+    };
+
+    /// <summary>
+    /// Whether the restart policy of a task requires a replacement. A task that must leave its node counts as failed, but not as a restart
+    /// attempt.
+    /// </summary>
+    public static bool ShouldRestart(ApiTask task, SlotTasks slot)
+    {
+        RestartPolicy? policy = task.Spec?.Restart;
+        RestartPolicy.Types.RestartCondition condition = policy?.Condition ?? RestartPolicy.Types.RestartCondition.Any;
+        if (condition == RestartPolicy.Types.RestartCondition.None)
+        {
+            return false;
+        }
+
+        if (condition == RestartPolicy.Types.RestartCondition.OnFailure
+            && task.ObservedState() == TaskState.Complete && EndedByItself(task))
+        {
+            return false;
+        }
+
+        return policy is not { MaxAttempts: > 0 } || !EndedByItself(task) || Attempts(task, policy, slot) < policy.MaxAttempts;
+    }
+
+    /// <summary>Gets the time when a waiting replacement may start. If this time is in the future, check again then.</summary>
+    public static DateTimeOffset GetStartTime(
+        ApiTask waiting, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
+    {
+        ApiTask? before = NewestExcept(waiting, slot);
+        bool updated = before is not null && !EndedByItself(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
+        DateTimeOffset made = waiting.CreatedAt();
+        if (made > now)
+        {
+            made = now; // The clock of another manager is ahead. This must not extend the delay.
+        }
+
+        // A new task that waited for another service replaces no task. So it has no restart delay.
+        bool isFirst = before is null && RestartBackoff.GetRestarts(waiting) == 0 && StartGate.HasWaited(waiting);
+        DateTimeOffset due = made.After(isFirst ? TimeSpan.Zero : StartDelay(before, RestartBackoff.GetDelay(waiting), updated, head));
+        if (due > now)
+        {
+            return due;
+        }
+
+        // Tasks that must stop have a desired state from COMPLETE on.
+        return MayAnyRun(slot, TaskState.Complete, head) ? PullBeforeStop.GetStopRequest(slot, made).After(options.OldTaskStopTimeout) : due;
+    }
+
+    /// <summary>
+    /// Gets the initial desired state of a task that replaces all other tasks of a slot: READY if it must wait, otherwise RUNNING.
+    /// </summary>
+    public static TaskState GetInitialState(SlotTasks slot, RestartPolicy? policy, bool updated, IStoreReader head) =>
+        StartDelay(slot.Newest, (policy?.Delay).OrDefault(SwarmDefaults.RestartDelay), updated, head) > TimeSpan.Zero
+            || MayAnyRun(slot, TaskState.New, head)
+            ? TaskState.Ready
+            : slot.Goal;
+
+    /// <summary>
+    /// Gets the number of restarts in a row, including the replacement of a task. A task that was healthy for some time ends the row. 0 if
+    /// the replacement is not a restart.
+    /// </summary>
+    public static int CountRestarts(ApiTask ended)
+    {
+        if (!EndedByItself(ended))
+        {
+            return 0;
+        }
+
+        int before = RestartBackoff.GetRestarts(ended);
+        TimeSpan waited = before == 0 ? TimeSpan.Zero : RestartBackoff.GetDelay(ended);
+        bool wasHealthy = ended.StatusAt() - ended.CreatedAt() - waited >= RestartBackoff.HealthyTime;
+        return wasHealthy ? 1 : before + 1;
+    }
+
+    private static TimeSpan StartDelay(ApiTask? before, TimeSpan delay, bool updated, IStoreReader head)
+    {
+        // No delay if the task left a drained or stopping node, if its machine was off, or if it was replaced because of a new spec. These are
+        // not failures.
+        bool leaves = before is { NodeId.Length: > 0 } && !EndedByItself(before)
+            && head.Get<Node>(before.NodeId) is { } node && (NodeDrain.IsDrainedOrLeaving(node) || NodeReturn.HasContinued(before));
+        return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
+    }
+
+    // The next two methods run after each change of a task. They use loops, because a lambda that captures variables needs memory.
+    private static ApiTask? NewestExcept(ApiTask task, SlotTasks slot)
+    {
+        for (int i = slot.All.Length - 1; i >= 0; i--)
+        {
+            if (slot.All[i].Id != task.Id)
+            {
+                return slot.All[i];
+            }
+        }
+
+        return null;
+    }
+
+    private static bool MayAnyRun(SlotTasks slot, TaskState minDesired, IStoreReader head)
+    {
+        for (int i = 0; i < slot.All.Length; i++)
+        {
+            if (slot.All[i].DesiredState >= minDesired && MayStillRun(slot.All[i], head))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // A task that no agent has cannot run. Do not wait for tasks on nodes that are down or removed.
+    internal static bool MayStillRun(ApiTask task, IStoreReader head) =>
+        task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
+        && task.NodeId.Length > 0
+        && head.Get<Node>(task.NodeId) is { } node
+        && !NodeRules.IsDown(node);
+
+    // Counts the earlier tasks of the same spec that ended without a request to stop, within the restart window. The restart delay does not
+    // count into the window. Otherwise a window shorter than the delay would allow an unlimited number of attempts.
+    private static ulong Attempts(ApiTask task, RestartPolicy policy, SlotTasks slot)
+    {
+        TimeSpan window = policy.Window.OrDefault(TimeSpan.Zero);
+        TimeSpan passed = TimeSpan.Zero;
+        ApiTask next = task;
+        ulong attempts = 0;
+        foreach (ApiTask earlier in slot.All.Reverse())
+        {
+            if (earlier.Id == task.Id || !EndedByItself(earlier) || !Equals(earlier.SpecVersion, task.SpecVersion)
+                || SlotTasks.ByAge(earlier, task) > 0)
+            {
+                continue;
+            }
+
+            TimeSpan gap = next.StatusAt() - earlier.StatusAt() - RestartBackoff.GetDelay(next);
+            passed += gap > TimeSpan.Zero ? gap : TimeSpan.Zero;
+            if (window > TimeSpan.Zero && passed > window)
+            {
+                break;
+            }
+
+            next = earlier;
+            attempts++;
+        }
+
+        return attempts;
+    }
+}

@@ -1,0 +1,49 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Manager.ControlApi;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The gRPC service that returns services to earlier specs. The control API lists these specs, as resources. Thread-safe.
+/// </summary>
+public sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
+{
+    private readonly StoreWriter _writer;
+    private readonly ManagerStatusList _managers;
+
+    /// <summary>Creates the service.</summary>
+    /// <param name="writer">The writer of the store.</param>
+    /// <param name="managers">The managers of the cluster. A service cannot publish their ports.</param>
+    public RevisionService(StoreWriter writer, ManagerStatusList managers)
+    {
+        ArgumentNullException.ThrowIfNull(writer);
+        ArgumentNullException.ThrowIfNull(managers);
+        (_writer, _managers) = (writer, managers);
+    }
+
+    /// <inheritdoc/>
+    public override Task<RollBackToRevisionResponse> RollBack(RollBackToRevisionRequest request, ServerCallContext context)
+    {
+        RequestedObjects.RequireId<Service>(request.ServiceId);
+        return _writer.SubmitAsync<RollBackToRevisionResponse>(
+            "RollBackToRevision",
+            tx =>
+            {
+                Service stored = RequestedObjects.Read<Service>(tx, request.ServiceId);
+                ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == request.ServiceVersion);
+                if (ServiceCommands.RollBack(tx, stored, request.Revision) is { } updated)
+                {
+                    ClusterPorts.Check(tx, _managers.Members, updated.Spec, stored.Spec);
+                    tx.Update(updated);
+                }
+
+                Service written = tx.Get<Service>(stored.Id)!;
+                return state => new RollBackToRevisionResponse { Service = state.Get<Service>(written.Id) ?? written };
+            },
+            context.CancellationToken);
+    }
+}
