@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// The group of a manager with a replicated log. It forwards calls to the leader, promotes and demotes managers, and applies the settings
 /// of the cluster to the log.
 /// </summary>
-#pragma warning disable CA1001 // ManagerParts disposes the parts of this class.
+#pragma warning disable CA1001 // StartStopList disposes the parts of this class.
 internal sealed class RaftManagerGroup : IManagerGroup
 #pragma warning restore CA1001
 {
@@ -29,8 +29,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
         ILogger logger = loggers.CreateLogger<SwarmManager>();
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, writer, consensus.Proposer);
         _membership = new ManagerMembership(
-            writer, consensus.Node, consensus.Members, consensus.Connector, mailboxes.Create("managers"), context.Random.NextUInt64(),
-            consensus.Options.Membership)
+            writer, consensus.Node, consensus.Members, consensus.Connector, mailboxes.Create("managers"), context.Random.NextUInt64())
         {
             Replaced = (former, nodeId) => ConsensusLog.ManagerReplaced(logger, nodeId, former.Addr, former.NodeId),
         };
@@ -62,7 +61,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public IManagerMembership Membership => _membership;
 
-    public IReadOnlyList<string> Features => [RaftTransportOptions.LinkFeature];
+    public IReadOnlyList<string> Features => [RaftTransport.LinkFeature];
 
     public bool HasLeader => _forwarding.HasLeader;
 
@@ -102,7 +101,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
-    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(IReadOnlyList<ServerServiceDefinition> services) => _forwarding.WrapAll(
+    public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => _forwarding.WrapAll(
         [.. services, RaftMembership.BindService(new RaftMembershipService(_membership, _consensus.Members))]);
 
     public IReadOnlyList<ServerServiceDefinition> ToRemoteServices(IReadOnlyList<ServerServiceDefinition> localServices) =>

@@ -15,34 +15,27 @@ namespace Swarm.Manager;
 /// </summary>
 internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGenerator ids) : IReactorCore
 {
-    private const string ExecPrefix = "exec:";
     private const string StoppedText = "the managers have a new leader, so the program was stopped. Start it again";
 
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _execLimits = new();
     private readonly SortedDictionary<string, RequestedNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<long, RequestedNode> _nodeStreams = [];
     private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
-    private List<NodeRequestsOutput> _outputs = [];
     private IStoreReader? _view;
 
     /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
 
     /// <inheritdoc/>
-    public DateTimeOffset? NextTimer => _timers.Next;
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_execLimits.Next, _usageReports.Next);
 
     /// <summary>The number of programs that clients run or want to run.</summary>
     public int ExecCount => _execs.Values.Count(static e => !e.IsForImages);
 
-    private static SwarmException NotLeading => DispatcherErrors.NotLeader();
+    private static SwarmException NotLeading => ReactorErrors.NotLeader();
 
-    /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    public IReadOnlyList<NodeRequestsOutput> TakeOutputs()
-    {
-        List<NodeRequestsOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -57,7 +50,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         foreach (ExecCall exec in _execs.Values)
         {
             // The client can repeat the call on the next leader only if the program was certainly not started.
-            _outputs.Add(new NodeRequestsOutput.FailExec(
+            Outputs.Add(new ExecFailure(
                 exec.Id,
                 exec.IsForImages ? new SwarmException(SwarmErrorCode.Aborted, ImagesStoppedText)
                     : exec.State == ExecState.Pending ? NotLeading : new SwarmException(SwarmErrorCode.Aborted, StoppedText)));
@@ -65,7 +58,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
 
         foreach (long stream in _nodeStreams.Keys.Concat(_usageReaders.Keys).Order())
         {
-            _outputs.Add(new NodeRequestsOutput.CloseStream(stream, NotLeading));
+            Outputs.Close(stream, NotLeading);
         }
 
         _execs.Clear();
@@ -73,7 +66,8 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         _nodeStreams.Clear();
         _usageReaders.Clear();
         _measurements.Clear();
-        _timers.Clear();
+        _execLimits.Clear();
+        _usageReports.Clear();
         _view = null;
     }
 
@@ -85,15 +79,15 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     {
         if (_view is null)
         {
-            _outputs.Add(new NodeRequestsOutput.CloseStream(stream, NotLeading));
+            Outputs.Close(stream, NotLeading);
             return;
         }
 
         if (_nodes.Remove(nodeId, out RequestedNode? before))
         {
             _nodeStreams.Remove(before.Stream);
-            _outputs.Add(new NodeRequestsOutput.CloseStream(
-                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests")));
+            Outputs.Close(
+                before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests"));
         }
 
         var node = new RequestedNode(stream, nodeId) { IsUsageChanged = _usageReaders.Count > 0 };
@@ -102,7 +96,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         foreach (ExecCall exec in _execs.Values.Where(e => e.NodeId == nodeId && e.State == ExecState.Pending))
         {
             node.PendingExecs.Enqueue(exec.Id);
-            _timers.Set(ExecTimer(exec.Id), now + options.NodeResponseTimeout);
+            _execLimits.Set(exec.Id, now + options.NodeResponseTimeout);
         }
 
         Flush(node);
@@ -134,7 +128,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     {
         RequestedNode? node = _nodes.GetValueOrDefault(exec.NodeId);
         _execs.Add(exec.Id, exec);
-        _timers.Set(ExecTimer(exec.Id), now + (node is null ? options.NodeConnectTimeout : options.NodeResponseTimeout));
+        _execLimits.Set(exec.Id, now + (node is null ? options.NodeConnectTimeout : options.NodeResponseTimeout));
         if (node is not null)
         {
             node.PendingExecs.Enqueue(exec.Id);
@@ -154,14 +148,14 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         }
 
         exec.State = ExecState.Connected;
-        _timers.Cancel(ExecTimer(execId));
+        _execLimits.Cancel(execId);
     }
 
     /// <summary>The call of a client ended. Does nothing if the call is unknown.</summary>
     public void EndExec(string execId)
     {
         _execs.Remove(execId);
-        _timers.Cancel(ExecTimer(execId));
+        _execLimits.Cancel(execId);
     }
 
     /// <summary>A message was written to a stream. The stream can now send the next message.</summary>
@@ -188,7 +182,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         }
         else if (_usageReaders.Remove(stream))
         {
-            _timers.Cancel(UsageTimer(stream));
+            _usageReports.Cancel(stream);
             if (_usageReaders.Count == 0)
             {
                 _measurements.Clear();
@@ -200,27 +194,23 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
-        while (_timers.TryTakeDue(now, out string key))
+        while (_execLimits.TryTakeDue(now, out string execId))
         {
-            if (key.StartsWith(ExecPrefix, StringComparison.Ordinal))
-            {
-                FailExec(_execs[key[ExecPrefix.Length..]]);
-            }
-            else
-            {
-                OnUsageTimer(key, now);
-            }
+            FailExec(_execs[execId]);
+        }
+
+        while (_usageReports.TryTakeDue(now, out long stream))
+        {
+            OnUsageTimer(stream, now);
         }
     }
-
-    private static string ExecTimer(string execId) => ExecPrefix + execId;
 
     private void FailExec(ExecCall exec)
     {
         string name = ExecRules.GetNodeName(_view!, exec.NodeId);
         _execs.Remove(exec.Id);
         bool isUnsupported = exec.State == ExecState.Pending && !_nodes.ContainsKey(exec.NodeId);
-        _outputs.Add(new NodeRequestsOutput.FailExec(exec.Id, exec.IsForImages ? CreateImagesError(isUnsupported) : isUnsupported
+        Outputs.Add(new ExecFailure(exec.Id, exec.IsForImages ? CreateImagesError(isUnsupported) : isUnsupported
             ? new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"node {name} of the task does not support this. It is a Docker Engine in swarm mode, or runs an older version of this "
@@ -257,6 +247,57 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     private void Send(RequestedNode node, NodeRequest request)
     {
         node.Busy = true;
-        _outputs.Add(new NodeRequestsOutput.SendRequest(node.Stream, request));
+        Outputs.Send(node.Stream, request);
     }
 }
+
+/// <summary>A connected node that receives requests.</summary>
+internal sealed class RequestedNode(long stream, string id)
+{
+    /// <summary>The number of the node's stream.</summary>
+    public long Stream => stream;
+
+    /// <summary>The id of the node.</summary>
+    public string Id => id;
+
+    /// <summary>True while a message is being written.</summary>
+    public bool Busy { get; set; }
+
+    /// <summary>True if the node must start or stop its measurements.</summary>
+    public bool IsUsageChanged { get; set; }
+
+    /// <summary>The ids of the programs that the node must start.</summary>
+    public Queue<string> PendingExecs { get; } = new();
+}
+
+/// <summary>The states of a program that a client wants to run in a task.</summary>
+internal enum ExecState
+{
+    /// <summary>The node has not received the request.</summary>
+    Pending,
+
+    /// <summary>The request was sent to the node. The node may have started the program.</summary>
+    Requested,
+
+    /// <summary>The node has connected the program with the client.</summary>
+    Connected,
+}
+
+/// <summary>A program that a client wants to run in a task, or a request of a client for the images of a node.</summary>
+internal sealed class ExecCall(string id, string nodeId)
+{
+    /// <summary>The id of this call.</summary>
+    public string Id => id;
+
+    /// <summary>The id of the node that executes the request.</summary>
+    public string NodeId => nodeId;
+
+    /// <summary>True for a request for images. False for a program.</summary>
+    public bool IsForImages { get; init; }
+
+    /// <summary>The state.</summary>
+    public ExecState State { get; set; }
+}
+
+/// <summary>End the call of the client that wants to start a program, or has started it. Or end a request for images on one node.</summary>
+internal sealed record ExecFailure(string ExecId, SwarmException Reason) : ReactorOutput;

@@ -18,7 +18,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
     private const int MaxFrequentChecks = 100;
     private static readonly TimeSpan LearnerCheckInterval = TimeSpan.FromMilliseconds(100);
 
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _members = new(StringComparer.Ordinal);
     private readonly HashSet<string> _learners = new(StringComparer.Ordinal);
@@ -26,7 +26,6 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
 
     // Learner → the number of checks without success since the last change of the members.
     private readonly Dictionary<string, int> _learnerChecks = new(StringComparer.Ordinal);
-    private List<RoleOutput> _outputs = [];
     private IStoreReader? _view;
     private bool _isLeader;
 
@@ -35,12 +34,8 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
 
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    public IReadOnlyList<RoleOutput> TakeOutputs()
-    {
-        List<RoleOutput> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
@@ -53,10 +48,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
     {
         _isLeader = false;
         _inProgress.Clear();
-        while (_timers.TryTakeDue(DateTimeOffset.MaxValue, out _))
-        {
-            // The next leader retries these changes.
-        }
+        _timers.Clear(); // The next leader retries these changes.
     }
 
     public void OnReset(IStoreReader view, DateTimeOffset now)
@@ -149,7 +141,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
         if (error is null)
         {
             _members.Remove(nodeId);
-            _outputs.Add(new RoleOutput.Write(nodeId, NodeRole.Worker));
+            Outputs.Add(new RoleOutput.Write(nodeId, NodeRole.Worker));
         }
         else
         {
@@ -210,7 +202,7 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
         if (isLost)
         {
             _inProgress.Add(nodeId);
-            _outputs.Add(new RoleOutput.Demote(nodeId));
+            Outputs.Add(new RoleOutput.Demote(nodeId));
             return;
         }
 
@@ -221,14 +213,33 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
             if (node.Certificate.Status?.State == IssuanceStatus.Types.State.Issued)
             {
                 _inProgress.Add(nodeId);
-                _outputs.Add(new RoleOutput.RenewCertificate(nodeId));
+                Outputs.Add(new RoleOutput.RenewCertificate(nodeId));
             }
 
             return;
         }
 
         _inProgress.Add(nodeId);
-        _outputs.Add(desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
+        Outputs.Add(desired != NodeRole.Manager ? new RoleOutput.Remove(nodeId)
             : isDone ? new RoleOutput.AddVote(nodeId) : new RoleOutput.Write(nodeId, desired));
     }
+}
+
+/// <summary>An output of <see cref="RoleCore"/>. <see cref="RoleManager"/> executes it.</summary>
+internal abstract record RoleOutput : ReactorOutput
+{
+    /// <summary>Write the role of a node, if it is still the desired role.</summary>
+    public sealed record Write(string NodeId, NodeRole Role) : RoleOutput;
+
+    /// <summary>Make a worker the desired role of a node that is no longer a member.</summary>
+    public sealed record Demote(string NodeId) : RoleOutput;
+
+    /// <summary>Request that a demoted node renews its certificate. It then gets the certificate of a worker.</summary>
+    public sealed record RenewCertificate(string NodeId) : RoleOutput;
+
+    /// <summary>Let the member of a node vote, if it has received the log. Then report the result.</summary>
+    public sealed record AddVote(string NodeId) : RoleOutput;
+
+    /// <summary>Remove the member of a node from the Raft group, before the role changes.</summary>
+    public sealed record Remove(string NodeId) : RoleOutput;
 }

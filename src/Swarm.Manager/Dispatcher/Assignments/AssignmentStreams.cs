@@ -22,10 +22,10 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     private readonly Dictionary<long, AssignmentStream> _byNumber = [];
 
     // The key of a timer is the node id.
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
 
     // Nodes with new marks since the last flush. So a change causes no work for other nodes.
-    private readonly MarkedSet<string> _markedNodes = new();
+    private readonly InsertionOrderSet<string> _markedNodes = new();
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => _timers.Next;
@@ -198,7 +198,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
             return;
         }
 
-        DateTimeOffset due = stream.LastSent + options.AssignmentBatchDelay;
+        DateTimeOffset due = stream.LastSent + DispatcherOptions.AssignmentBatchDelay;
         if (!first && !stream.MoreToSend && stream.Set.MarkedCount < options.AssignmentBatchChanges && now < due)
         {
             _timers.Set(stream.NodeId, due);
@@ -222,6 +222,34 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         message.Changes.AddRange(changes);
         stream.Busy = true;
         stream.LastSent = now;
-        outputs.Add(new DispatcherOutput.SendAssignments(stream.Number, message));
+        outputs.Send(stream.Number, message);
     }
+}
+
+/// <summary>An open assignments stream of one node.</summary>
+internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets? secrets)
+{
+    /// <summary>The number of the stream.</summary>
+    public long Number => number;
+
+    /// <summary>The id of the node.</summary>
+    public string NodeId => nodeId;
+
+    /// <summary>The assignments that the node has received.</summary>
+    public AssignmentSet Set { get; } = new(nodeId, secrets);
+
+    /// <summary>True while a message is being written.</summary>
+    public bool Busy { get; set; }
+
+    /// <summary>True while the node must not get any assignments.</summary>
+    public bool IsPaused { get; set; }
+
+    /// <summary>The number of messages sent. It also identifies the state after the last message.</summary>
+    public long Sequence { get; set; }
+
+    /// <summary>The time of the last message.</summary>
+    public DateTimeOffset LastSent { get; set; }
+
+    /// <summary>True if the last message did not contain all changes. The next message is then sent without a delay.</summary>
+    public bool MoreToSend { get; set; }
 }

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Serialization;
+using Swarm.EngineApi.Json;
+
+namespace Swarm.EngineApi.Services.Specs;
+
+/// <summary>The assigned addresses and ports of a service.</summary>
+internal sealed record DockerEndpoint
+{
+    public DockerEndpointSpec Spec { get; set; } = new();
+
+    [OmitEmpty]
+    public List<DockerPortConfig>? Ports { get; set; }
+
+    [JsonPropertyName("VirtualIPs")]
+    [OmitEmpty]
+    public List<DockerVirtualIp>? VirtualIps { get; set; }
+}
+
+/// <summary>The requested way to access a service.</summary>
+[OmitEmpty]
+internal sealed record DockerEndpointSpec
+{
+    /// <summary>Gets or sets the mode: <c>vip</c> or <c>dnsrr</c>.</summary>
+    public string Mode { get; set; } = "";
+
+    public List<DockerPortConfig>? Ports { get; set; }
+}
+
+/// <summary>A port of a service or task.</summary>
+[OmitEmpty]
+internal sealed record DockerPortConfig
+{
+    public string Name { get; set; } = "";
+
+    /// <summary>Gets or sets the protocol: <c>tcp</c>, <c>udp</c> or <c>sctp</c>.</summary>
+    public string Protocol { get; set; } = "";
+
+    public uint TargetPort { get; set; }
+
+    public uint PublishedPort { get; set; }
+
+    /// <summary>Gets or sets where the port is open: <c>ingress</c> or <c>host</c>.</summary>
+    public string PublishMode { get; set; } = "";
+}
+
+/// <summary>The address of a service in one network.</summary>
+[OmitEmpty]
+internal sealed record DockerVirtualIp
+{
+    [JsonPropertyName("NetworkID")]
+    public string NetworkId { get; set; } = "";
+
+    public string Addr { get; set; } = "";
+}
+
+/// <summary>Requests a connection to a network.</summary>
+[OmitEmpty]
+internal sealed record DockerNetworkAttachmentConfig
+{
+    /// <summary>Gets or sets the id of the network. Clients can also send its name.</summary>
+    public string Target { get; set; } = "";
+
+    public List<string>? Aliases { get; set; }
+
+    public Dictionary<string, string>? DriverOpts { get; set; }
+}

@@ -1,0 +1,256 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Core;
+using Swarm.Security;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The state directory of a node. It contains <c>certificates/</c>, <c>managers</c> (one address on each line), <c>port</c> (if the node
+/// selected its port itself), <c>addresses</c> (if the node entered its cluster with other addresses than those in its options),
+/// <c>tasks.db</c> (the data of the agent) and the data of executors. This object locks the directory, so only one node can use it at a
+/// time. Not thread-safe.
+/// </summary>
+/// <remarks>
+/// If this object created the directory and nothing was stored in it, <see cref="Dispose"/> deletes it. So a failed start leaves no
+/// directory.
+/// </remarks>
+public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
+{
+    // Other users cannot list the directory, but they can access subdirectories. Tasks that run as another user have their directories
+    // here.
+    private const UnixFileMode TraverseOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute
+        | UnixFileMode.GroupExecute | UnixFileMode.OtherExecute;
+
+    private const int MaxManagers = SwarmNodeOptions.MaxManagers;
+    private const string LockName = "lock";
+    private readonly FileStream _lock;
+    private readonly bool _isCreated;
+    private readonly CertificateDirectory _certificates;
+
+    /// <summary>Opens a state directory. Creates it if it does not exist.</summary>
+    /// <param name="path">The path of the directory.</param>
+    /// <param name="issuer">Reads the stored certificates.</param>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the directory cannot be created or written, or another node uses it.
+    /// </exception>
+    public NodeStateDirectory(string path, ICertificateIssuer issuer)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        Path = System.IO.Path.GetFullPath(path);
+        _isCreated = !Directory.Exists(Path);
+        try
+        {
+            if (OperatingSystem.IsWindows())
+            {
+                Directory.CreateDirectory(Path);
+            }
+            else
+            {
+                Directory.CreateDirectory(Path, TraverseOnly);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"cannot create the state directory {Path}: {e.Message.TrimEnd('.')}. "
+                    + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.",
+                e);
+        }
+
+        _lock = Lock(Path);
+        _certificates = new CertificateDirectory(File("certificates"), issuer);
+    }
+
+    /// <summary>Gets the absolute path of the directory.</summary>
+    public string Path { get; }
+
+    private string MarkerFile => System.IO.Path.TrimEndingDirectorySeparator(Path) + ".cluster";
+
+    /// <summary>Gets the path of a file in the directory.</summary>
+    /// <param name="name">The name of the file.</param>
+    /// <returns>The absolute path.</returns>
+    public string File(string name) => System.IO.Path.Combine(Path, name);
+
+    /// <inheritdoc/>
+    public NodeCredentials? Load(JoinToken? expected) => _certificates.Load(expected);
+
+    /// <inheritdoc/>
+    public void Save(NodeCredentials credentials) => _certificates.Save(credentials);
+
+    /// <inheritdoc/>
+    public IKeyProtector? Protector
+    {
+        get => _certificates.Protector;
+        set => _certificates.Protector = value;
+    }
+
+    /// <inheritdoc/>
+    public void Reprotect() => _certificates.Reprotect();
+
+    /// <inheritdoc/>
+    public void RemoveRootKey() => _certificates.RemoveRootKey();
+
+    /// <inheritdoc/>
+    public CertificateKeyPair? LoadRoot() => _certificates.LoadRoot();
+
+    /// <inheritdoc/>
+    public void SaveRoot(CertificateKeyPair root) => _certificates.SaveRoot(root);
+
+    /// <inheritdoc/>
+    public IReadOnlyList<string> LoadManagers()
+    {
+        string file = File("managers");
+        return Guard<IReadOnlyList<string>>(file, () => System.IO.File.Exists(file)
+            ? [.. System.IO.File.ReadLines(file).Select(l => l.Trim()).Where(l => l.Length > 0).Take(MaxManagers)]
+            : []);
+    }
+
+    /// <inheritdoc/>
+    public void SaveManagers(IReadOnlyList<string> addresses)
+    {
+        Write(File("managers"), addresses.Take(MaxManagers));
+    }
+
+    /// <inheritdoc/>
+    public int LoadPort()
+    {
+        string file = File("port");
+        string text = Guard(file, () => System.IO.File.Exists(file) ? System.IO.File.ReadAllText(file).Trim() : "");
+        return ushort.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ushort port) ? (int)port : 0;
+    }
+
+    /// <inheritdoc/>
+    public void SavePort(int port) => Write(File("port"), [port.ToString(CultureInfo.InvariantCulture)]);
+
+    /// <inheritdoc/>
+    public NodeAddressOptions? LoadAddresses()
+    {
+        string file = File("addresses");
+        string[] lines = Guard(file, () => System.IO.File.Exists(file) ? System.IO.File.ReadAllLines(file) : []);
+        return lines is [var listen, var advertise, var dataPath, ..]
+            ? new NodeAddressOptions(listen.Trim(), advertise.Trim(), dataPath.Trim())
+            : null;
+    }
+
+    /// <inheritdoc/>
+    public void SaveAddresses(NodeAddressOptions? addresses)
+    {
+        string file = File("addresses");
+        if (addresses is not null)
+        {
+            Write(file, [addresses.Listen, addresses.Advertise, addresses.DataPath]);
+            return;
+        }
+
+        Guard(file, () =>
+        {
+            System.IO.File.Delete(file);
+            return true;
+        });
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// The record is the file <c>DIRECTORY.cluster</c> next to the directory. So the node notices if the directory was emptied or lost.
+    /// </remarks>
+    public ClusterMarker? LoadClusterMarker() => Guard(MarkerFile, () =>
+        System.IO.File.Exists(MarkerFile) && System.IO.File.ReadAllText(MarkerFile).Trim() is { Length: > 0 } id ? new ClusterMarker(id, MarkerFile) : null);
+
+    /// <inheritdoc/>
+    public void SaveClusterMarker(string clusterId)
+    {
+        if (LoadClusterMarker()?.ClusterId != clusterId)
+        {
+            Write(MarkerFile, [clusterId]);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Clear()
+    {
+        _certificates.Clear();
+        Guard(Path, () =>
+        {
+            System.IO.File.Delete(File("managers"));
+            System.IO.File.Delete(File("port"));
+            System.IO.File.Delete(File("addresses"));
+            System.IO.File.Delete(MarkerFile);
+            return true;
+        });
+    }
+
+    /// <summary>Unlocks the directory. Deletes it if this object created it and it contains only locks and empty directories.</summary>
+    public void Dispose()
+    {
+        if (_isCreated && _lock.CanRead)
+        {
+            RemoveUnused();
+        }
+
+        _lock.Dispose();
+    }
+
+    // Call this while the directory is locked, so that no other node starts to use it.
+    private void RemoveUnused()
+    {
+        try
+        {
+            if (Directory.EnumerateFiles(Path, "*", SearchOption.AllDirectories).All(f => System.IO.Path.GetFileName(f) == LockName))
+            {
+                Directory.Delete(Path, recursive: true);
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // Only empty directories remain.
+        }
+    }
+
+    private static void Write(string file, IEnumerable<string> lines) => Guard(file, () =>
+    {
+        System.IO.File.WriteAllLines(file + ".new", lines);
+        System.IO.File.Move(file + ".new", file, overwrite: true);
+        return true;
+    });
+
+    private static T Guard<T>(string file, Func<T> work)
+    {
+        try
+        {
+            return work();
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, $"cannot read or write {file}: {e.Message.TrimEnd('.')}", e);
+        }
+    }
+
+    private static FileStream Lock(string path)
+    {
+        try
+        {
+            return SafeFile.OpenLocked(System.IO.Path.Combine(path, LockName), FileMode.OpenOrCreate);
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition,
+                $"this user cannot write to the state directory {path}. "
+                    + "Set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory), or change the permissions.", e);
+        }
+        catch (IOException e) when (!SafeFile.IsLockedByOther(e))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition, $"cannot use the state directory {path}: {e.Message.TrimEnd('.')}", e);
+        }
+        catch (IOException e)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the state directory {path} is in use by another node. "
+                    + "Stop that node, for example with 'systemctl stop swarmd', or set another --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).",
+                e);
+        }
+    }
+}

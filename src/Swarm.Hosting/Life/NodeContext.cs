@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The objects that all parts of a node share. Used only in the node's mailbox, except <see cref="Credentials"/> and <see cref="Options"/>.
+/// </summary>
+internal sealed class NodeContext
+{
+    private readonly SwarmNodeOptions _configured;
+    private volatile SwarmNodeOptions _options;
+    private volatile NodeCredentialsSource _credentials = new();
+
+    public NodeContext(SwarmNodeOptions options, SwarmNodeDependencies dependencies)
+    {
+        (_configured, _options, Dependencies) = (options, options, dependencies);
+        Logger = dependencies.Loggers.CreateLogger<SwarmNode>();
+        Mailbox = dependencies.Mailboxes.Create("node");
+        Enroller = new NodeEnroller(dependencies.Transport, dependencies.Issuer, dependencies.Mailboxes.Time, Logger);
+        (JoinAddresses, JoinToken, UnlockKey) = (options.JoinAddresses, options.JoinToken, options.UnlockKey);
+        (IsDeclared, ForcesNewCluster) = (options.IsClusterDeclared, options.ForceNewCluster);
+        dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
+    }
+
+    /// <summary>Gets or sets the options of the node in its current cluster. Thread-safe.</summary>
+    public SwarmNodeOptions Options
+    {
+        get => _options;
+        set => _options = value;
+    }
+
+    /// <summary>Gets whether to stop the tasks when the node stops. The host program can change this option until then.</summary>
+    public bool StopsTasks => _configured.StopTasksOnShutdown;
+
+    public SwarmNodeDependencies Dependencies { get; }
+
+    public ILogger Logger { get; }
+
+    public Mailbox Mailbox { get; }
+
+    public NodeEnroller Enroller { get; }
+
+    public TimeProvider Time => Mailbox.Time;
+
+    /// <summary>Gets the credentials of the node in its current cluster. Thread-safe.</summary>
+    public NodeCredentialsSource Credentials => _credentials;
+
+    /// <summary>Gets whether the node belongs to the declared cluster of its options, or will create or join it.</summary>
+    public bool IsDeclared { get; private set; }
+
+    /// <summary>Gets or sets the addresses of managers to join. Empty if there is none.</summary>
+    public IReadOnlyList<string> JoinAddresses { get; set; }
+
+    /// <summary>Gets or sets the join token. Empty if there is none.</summary>
+    public string JoinToken { get; set; }
+
+    /// <summary>Gets or sets the unlock key of the managers. Empty if there is none.</summary>
+    public string UnlockKey { get; set; }
+
+    /// <summary>Gets or sets whether the next start of the manager part makes it the only manager of a new cluster.</summary>
+    public bool ForcesNewCluster { get; set; }
+
+    /// <summary>Gets the current credentials of the node.</summary>
+    /// <exception cref="InvalidOperationException">The node does not belong to a cluster.</exception>
+    public NodeCredentials Current => Credentials.Current ?? throw new InvalidOperationException("the node does not belong to a cluster");
+
+    /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
+    public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
+
+    /// <summary>Gets the first certificate from one of the managers, and saves the new identity.</summary>
+    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
+    public async Task<NodeCredentials> JoinAsync(IReadOnlyList<string> managers, JoinOptions join, CancellationToken cancellationToken)
+    {
+        int next = 0;
+        NodeCredentials joined = await Enroller.JoinAsync(() => managers[next++ % managers.Count], join, cancellationToken);
+        if (joined.Role == NodeRole.Manager && Dependencies.ManagerState is null)
+        {
+            // Nothing was saved yet, so the node can still join as a worker with the same directory.
+            throw new SwarmException(
+                SwarmErrorCode.Unimplemented,
+                "the join token is for managers, but this node cannot store the state of a manager (SwarmNodeDependencies.ManagerState). "
+                + "Use the worker token. To show it, run 'swarmctl cluster inspect default' on a manager.");
+        }
+
+        Dependencies.Identity.SaveManagers(managers);
+        Dependencies.Identity.Save(joined);
+        HostingLog.Joined(Logger, joined.Organization, joined.Role, joined.NodeId);
+        return joined;
+    }
+
+    /// <summary>Creates the options for the next start in a cluster.</summary>
+    /// <param name="configure">Changes a copy of the current options.</param>
+    /// <returns>The new options. Set <see cref="Options"/> to use them.</returns>
+    /// <exception cref="SwarmException">An option is not valid.</exception>
+    public SwarmNodeOptions CreateOptions(Action<SwarmNodeOptions> configure)
+    {
+        SwarmNodeOptions options = _options.Copy();
+        configure(options);
+        options.Validate();
+        return options;
+    }
+
+    /// <summary>Saves the addresses with which the node enters a cluster, so that a restart does not change them.</summary>
+    /// <param name="options">The options for this cluster.</param>
+    /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
+    public void SaveAddresses(SwarmNodeOptions options)
+    {
+        NodeAddressOptions addresses = AddressesOf(options);
+        Dependencies.Identity.SaveAddresses(addresses == AddressesOf(_configured) ? null : addresses);
+    }
+
+    /// <summary>Uses the addresses with which the node entered its cluster.</summary>
+    public void RestoreAddresses()
+    {
+        if (Dependencies.Identity.LoadAddresses() is { } saved)
+        {
+            SwarmNodeOptions options = _options.Copy();
+            (options.Listen, options.Advertise, options.DataPathAddress) = (saved.Listen, saved.Advertise, saved.DataPath);
+            _options = options;
+        }
+    }
+
+    /// <summary>Removes everything that this object knows about the cluster, after the node has left it.</summary>
+    public void ForgetCluster()
+    {
+        _credentials = new NodeCredentialsSource();
+        (_options, ForcesNewCluster) = (_configured, false);
+        (IsDeclared, JoinAddresses, JoinToken, UnlockKey) = (false, [], "", "");
+    }
+
+    private static NodeAddressOptions AddressesOf(SwarmNodeOptions options) =>
+        new(options.Listen, options.Advertise, options.DataPathAddress);
+}

@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+
+namespace Swarm.Orchestration.Work;
+
+/// <summary>A first-in, first-out queue that contains each item only once. So the store limits its size. Not thread-safe.</summary>
+internal sealed class WorkQueue<T>
+    where T : notnull
+{
+    private readonly Queue<T> _order = new();
+    private readonly HashSet<T> _members = [];
+
+    /// <summary>The number of items.</summary>
+    public int Count => _order.Count;
+
+    /// <summary>Adds an item, unless the queue already contains it.</summary>
+    public void Add(T item)
+    {
+        if (_members.Add(item))
+        {
+            _order.Enqueue(item);
+        }
+    }
+
+    /// <summary>Gets the first item without removing it.</summary>
+    public bool TryPeek([MaybeNullWhen(false)] out T item) => _order.TryPeek(out item);
+
+    /// <summary>Removes and returns the first item.</summary>
+    public bool TryTake([MaybeNullWhen(false)] out T item)
+    {
+        if (!_order.TryDequeue(out item))
+        {
+            return false;
+        }
+
+        _members.Remove(item);
+        return true;
+    }
+
+    /// <summary>Processes and removes the items in order, also the items that are added meanwhile.</summary>
+    /// <param name="state">Passed to the function, so that it can be static and needs no memory.</param>
+    /// <param name="tryProcess">Returns false if the turn has no budget left. The item then stays first.</param>
+    /// <returns>False if items remain for the next turn.</returns>
+    public bool TryProcessAll<TState>(TState state, Func<TState, T, bool> tryProcess)
+    {
+        while (TryPeek(out T? item))
+        {
+            if (!tryProcess(state, item))
+            {
+                return false;
+            }
+
+            TryTake(out _);
+        }
+
+        return true;
+    }
+
+    /// <summary>Moves the first item to the end, so that the other items are processed too.</summary>
+    public void Rotate()
+    {
+        if (_order.Count > 1)
+        {
+            _order.Enqueue(_order.Dequeue());
+        }
+    }
+}

@@ -1,0 +1,156 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Manager;
+
+/// <summary>Reads the content of a log entry. The result is equal to the result of the protobuf parser.</summary>
+/// <remarks>
+/// Each task contains the spec of its service. So an entry with many new tasks contains the same bytes many times. This type reads them
+/// only once, and these tasks share the spec. The protobuf parser reads all other content.
+/// </remarks>
+internal ref struct EntryReader
+{
+    private ReadOnlySpan<byte> _specBytes;
+    private TaskSpec? _spec;
+
+    /// <summary>Reads an entry.</summary>
+    /// <exception cref="InvalidProtocolBufferException">The entry has an invalid format.</exception>
+    public static InternalRaftRequest Read(ReadOnlySpan<byte> entry)
+    {
+        var reader = default(EntryReader);
+        var request = new InternalRaftRequest();
+        var fields = new ProtobufFields(entry);
+        while (fields.MoveNext())
+        {
+            if (fields.IsNumber(InternalRaftRequest.IdFieldNumber))
+            {
+                request.Id = fields.Value;
+            }
+            else if (fields.IsMessage(InternalRaftRequest.ActionFieldNumber))
+            {
+                request.Action.Add(reader.ReadAction(fields.Content));
+            }
+            else
+            {
+                return InternalRaftRequest.Parser.ParseFrom(entry);
+            }
+        }
+
+        return fields.IsAtEnd ? request : InternalRaftRequest.Parser.ParseFrom(entry);
+    }
+
+    private StoreAction ReadAction(ReadOnlySpan<byte> action)
+    {
+        var fields = new ProtobufFields(action);
+        if (fields.MoveNext() && fields.IsNumber(StoreAction.ActionFieldNumber))
+        {
+            var kind = (StoreActionKind)fields.Value;
+            if (fields.MoveNext() && fields.IsMessage(StoreAction.TaskFieldNumber) && fields.IsAtEnd)
+            {
+                return new StoreAction { Action = kind, Task = ReadTask(fields.Content) };
+            }
+        }
+
+        return StoreAction.Parser.ParseFrom(action);
+    }
+
+    private ApiTask ReadTask(ReadOnlySpan<byte> task)
+    {
+        var fields = new ProtobufFields(task);
+        while (fields.MoveNext())
+        {
+            if (fields.IsMessage(ApiTask.SpecFieldNumber))
+            {
+                // The protobuf format allows a second spec. Then the parser must merge both.
+                var result = new ApiTask();
+                result.MergeFrom(task[..fields.Start]);
+                result.MergeFrom(task[fields.End..]);
+                return result.Spec is null ? WithSpec(result, fields.Content) : ApiTask.Parser.ParseFrom(task);
+            }
+        }
+
+        return ApiTask.Parser.ParseFrom(task);
+    }
+
+    private ApiTask WithSpec(ApiTask task, ReadOnlySpan<byte> spec)
+    {
+        if (_spec is null || !spec.SequenceEqual(_specBytes))
+        {
+            _spec = TaskSpec.Parser.ParseFrom(spec);
+            _specBytes = spec;
+        }
+
+        task.Spec = _spec;
+        return task;
+    }
+}
+
+/// <summary>Finds the fields of a protobuf message in memory, without reading their values.</summary>
+internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
+{
+    private readonly ReadOnlySpan<byte> _message = message;
+    private WireFormat.WireType _type;
+    private int _number;
+    private int _content;
+
+    /// <summary>The position of the current field.</summary>
+    public int Start { get; private set; }
+
+    /// <summary>The position after the current field.</summary>
+    public int End { get; private set; }
+
+    /// <summary>The value, if the current field is a number.</summary>
+    public ulong Value { get; private set; }
+
+    /// <summary>The content, if the current field is a message or a text.</summary>
+    public readonly ReadOnlySpan<byte> Content => _message[_content..End];
+
+    /// <summary>Whether all fields were found. False if the rest of the message is invalid.</summary>
+    public readonly bool IsAtEnd => End == _message.Length;
+
+    public readonly bool IsNumber(int field) => _number == field && _type == WireFormat.WireType.Varint;
+
+    public readonly bool IsMessage(int field) => _number == field && _type == WireFormat.WireType.LengthDelimited;
+
+    /// <summary>Moves to the next field. Returns false at the end, and if the next field is invalid.</summary>
+    public bool MoveNext()
+    {
+        int at = End;
+        if (!TryReadNumber(ref at, out ulong tag) || tag > uint.MaxValue || !TryReadNumber(ref at, out ulong value))
+        {
+            return false;
+        }
+
+        _type = (WireFormat.WireType)(tag & 7);
+        _content = at;
+        if (_type == WireFormat.WireType.LengthDelimited && value <= (ulong)(_message.Length - at))
+        {
+            at += (int)value;
+        }
+        else if (_type != WireFormat.WireType.Varint)
+        {
+            return false; // No field of a log entry has another type.
+        }
+
+        (_number, Start, End, Value) = ((int)(tag >> 3), End, at, value);
+        return true;
+    }
+
+    private readonly bool TryReadNumber(ref int at, out ulong number)
+    {
+        number = 0;
+        for (int shift = 0; shift < 64 && at < _message.Length; shift += 7)
+        {
+            byte next = _message[at++];
+            number |= (ulong)(next & 0x7f) << shift;
+            if (next < 0x80)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

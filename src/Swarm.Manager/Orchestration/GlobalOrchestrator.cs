@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration.Slots;
+using Swarm.Orchestration.Work;
+using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Orchestration;
+
+/// <summary>Keeps one task of each global service on each node that is READY and ACTIVE and meets the constraints of the service.</summary>
+/// <remarks>
+/// If a node is drained, goes down or no longer meets the constraints, its task is stopped. A paused node keeps its task, but gets no new
+/// task. The tasks have their node from the start. If the code of the tasks is part of the host programs, an old task stays on its node
+/// until the program of this node is updated.
+/// </remarks>
+/// <param name="options">The options. Null means the defaults.</param>
+public sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+{
+    /// <inheritdoc/>
+    public override string Name => "global";
+
+    private protected override bool Handles(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.Global;
+
+    private protected override IEnumerable<SlotKey> PossibleSlots(IStoreReader head) =>
+        head.All<Node>().Select(static n => new SlotKey(0, n.Id));
+
+    private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+        head.TasksByServiceAndNode(serviceId, key.NodeId);
+
+    private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) =>
+        head.Get<Node>(key.NodeId) is { } node && NodeRules.AcceptsTasks(node) && NodeFit.Matches(entry.Service.Spec?.Task, node);
+
+    private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
+
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    {
+        Service service = entry.Service;
+        if (head.Get<Node>(key.NodeId) is not { } node)
+        {
+            // The id of the removed node is never used again, so remove all tasks of this slot.
+            return End(slot.All, TaskState.Remove);
+        }
+
+        bool fits = NodeFit.Matches(service.Spec?.Task, node);
+        if (NodeDrain.MustBeEmpty(node) || (!NodeFit.Allows(service.Spec?.Task, node)
+            && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node))))
+        {
+            return End(slot.Runnable, TaskState.Shutdown);
+        }
+
+        bool open = fits && NodeRules.AcceptsTasks(node);
+        SlotDecision step = SlotPlanner.Plan(service, key, slot, mayReplace: open, head, now, Options);
+        bool free = step.Info.State == SlotState.Empty
+            || (step.Info.State == SlotState.Finished && !RestartSupervisor.EndedByItself(step.Main!));
+        if (!free || !open)
+        {
+            return step;
+        }
+
+        // The node is new or has returned. Only work that failed here waits for the restart delay. The new task always waits until the old
+        // tasks have stopped.
+        bool failed = slot.Newest is { } newest && RestartSupervisor.EndedByItself(newest);
+        TaskState desired = slot.Newest is null
+            ? TaskState.Running
+            : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: !failed, head);
+        return step with { Write = tx => tx.CreateTask(service.Id, key, desired) };
+    }
+
+    private static SlotDecision End(IReadOnlyList<ApiTask> tasks, TaskState desired) =>
+        tasks.Count == 0 ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = tx => tx.SetDesiredState(tasks[0].Id, desired) };
+}

@@ -1,0 +1,399 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Core;
+using Swarm.Security;
+
+namespace Swarm.Rpc.InMemory;
+
+/// <summary>
+/// One network connection: a handshake, then the transmissions of its calls in both directions, until it breaks. Client calls run in the
+/// client's mailbox and server calls in the server's mailbox. They share only the state that the lock protects.
+/// </summary>
+#pragma warning disable CA1001 // Break always ends a link, and disposes its timers.
+internal sealed class InMemoryLink
+#pragma warning restore CA1001
+{
+    // A real network detects a loss with keep-alive messages.
+    private static readonly TimeSpan LossTimeout = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(10);
+
+    private readonly Lock _gate = new();
+    private readonly InMemoryNetwork _network;
+    private readonly TransmissionQueue _toServer;
+    private readonly TransmissionQueue _toClient;
+    private readonly List<ClientCall> _clientCalls = [];
+    private readonly List<ServerCall> _serverCalls = [];
+    private readonly Queue<Action> _beforeOpen = new();
+    private readonly LinkedListNode<InMemoryLink> _node;
+    private ITimer? _connectTimer;
+    private ITimer? _lossTimer;
+    private SwarmException? _broken;
+    private string? _crashed;
+    private IPeerCredentials? _clientCredentials;
+    private DateTimeOffset _trustedUntil = DateTimeOffset.MaxValue;
+    private int _reservedCalls;
+    private bool _isLast;
+    private bool _open;
+    private bool _accepted;
+
+    private InMemoryLink(InMemoryNetwork network, LinkEnd client, LinkEnd server, InMemoryListener? listener)
+    {
+        _network = network;
+        Client = client;
+        Server = server;
+        Listener = listener;
+        _toServer = new TransmissionQueue(server, _gate);
+        _toClient = new TransmissionQueue(client, _gate);
+        _node = network.Register(this);
+    }
+
+    public LinkEnd Client { get; }
+
+    public LinkEnd Server { get; }
+
+    public InMemoryListener? Listener { get; }
+
+    public PeerIdentity? Peer { get; private set; }
+
+    public bool IsBroken => Volatile.Read(ref _broken) is not null;
+
+    /// <summary>Opens a connection. Calls can be added immediately. They are sent when the connection is open.</summary>
+    public static InMemoryLink Open(InMemoryNetwork network, LinkEnd client, RpcTrust trust, string address, string serverName)
+    {
+        InMemoryListener? listener = network.Find(client.Host, address);
+        int colon = address.LastIndexOf(':');
+        var server = listener?.End ?? new LinkEnd(colon > 0 ? address[..colon] : address, client.Mailbox);
+        var link = new InMemoryLink(network, client, server, listener);
+        link._connectTimer = client.Mailbox.Time.CreateTimer(
+            _ => link.ConnectTimedOut(address), null, ConnectTimeout, Timeout.InfiniteTimeSpan);
+        link._clientCredentials = trust.Current;
+        ByteString? certificate = link._clientCredentials?.Pair.CertificatePem;
+        link.Send(toServer: true, certificate?.Length ?? 0, () => link.Accept(certificate, trust, address, serverName));
+        return link;
+    }
+
+    /// <summary>Checks whether both sides still use the certificates that they sent in the handshake.</summary>
+    public bool UsesCurrentCertificates(RpcTrust trust)
+    {
+        lock (_gate)
+        {
+            return ReferenceEquals(_clientCredentials, trust.Current) && Client.Mailbox.Time.GetUtcNow() < _trustedUntil;
+        }
+    }
+
+    /// <summary>Announces that the caller will add a call next. Returns false if the connection is broken.</summary>
+    public bool ReserveCall()
+    {
+        lock (_gate)
+        {
+            _reservedCalls++;
+            return _broken is null;
+        }
+    }
+
+    /// <summary>Closes the connection after its last call. No new calls may be announced after this.</summary>
+    public void CloseWhenDone()
+    {
+        lock (_gate)
+        {
+            _isLast = true;
+        }
+
+        CloseIfDone();
+    }
+
+    /// <summary>Adds a call. The call fails if the connection is broken.</summary>
+    public void Add(ClientCall call)
+    {
+        SwarmException? rejection;
+        lock (_gate)
+        {
+            _reservedCalls--;
+            rejection = _broken ?? (_clientCalls.Count >= _network.Options.MaxCallsPerConnection
+                ? new SwarmException(SwarmErrorCode.ResourceExhausted, "the connection has reached its limit of open calls")
+                : null);
+            if (rejection is null)
+            {
+                _clientCalls.Add(call);
+            }
+        }
+
+        if (rejection is not null)
+        {
+            call.Fail(rejection);
+        }
+    }
+
+    public void Remove(ClientCall call)
+    {
+        lock (_gate)
+        {
+            _clientCalls.Remove(call);
+        }
+
+        CloseIfDone();
+    }
+
+    public void Add(ServerCall call)
+    {
+        lock (_gate)
+        {
+            _serverCalls.Add(call);
+        }
+    }
+
+    public void Remove(ServerCall call)
+    {
+        lock (_gate)
+        {
+            _serverCalls.Remove(call);
+        }
+    }
+
+    /// <summary>Sends a transmission of a call to the server. Keeps it until the connection is open.</summary>
+    public void SendToServer(int size, Action chunk)
+    {
+        lock (_gate)
+        {
+            if (!_open)
+            {
+                if (_broken is null)
+                {
+                    _beforeOpen.Enqueue(() => Send(true, size, chunk));
+                }
+
+                return;
+            }
+        }
+
+        Send(toServer: true, size, chunk);
+    }
+
+    public void SendToClient(int size, Action chunk) => Send(toServer: false, size, chunk);
+
+    /// <summary>Ends the connection. Open calls fail on both sides.</summary>
+    public void Break(SwarmException reason)
+    {
+        ClientCall[] clientCalls;
+        ServerCall[] serverCalls;
+        lock (_gate)
+        {
+            if (_broken is not null)
+            {
+                return;
+            }
+
+            // The client sends no data of a call before both sides have accepted the connection.
+            reason = _accepted ? reason : NotConnectedException.Mark(reason);
+            Volatile.Write(ref _broken, reason);
+            _toServer.Close();
+            _toClient.Close();
+            _connectTimer?.Dispose();
+            _lossTimer?.Dispose();
+            _beforeOpen.Clear();
+            clientCalls = _crashed == Client.Host ? [] : [.. _clientCalls];
+            serverCalls = _crashed == Server.Host ? [] : [.. _serverCalls];
+            _clientCalls.Clear();
+            _serverCalls.Clear();
+        }
+
+        _network.Unregister(_node);
+        if (clientCalls.Length > 0)
+        {
+            Client.Mailbox.Post(() => Array.ForEach(clientCalls, c => c.Fail(reason)));
+        }
+
+        if (serverCalls.Length > 0)
+        {
+            Server.Mailbox.Post(() => Array.ForEach(serverCalls, c => c.Abort()));
+        }
+    }
+
+    /// <summary>
+    /// Marks one host as crashed. The calls of this host receive no notification. The other side notices immediately, or after the loss
+    /// timeout if <paramref name="silently"/> is true.
+    /// </summary>
+    public void Crash(string host, bool silently)
+    {
+        lock (_gate)
+        {
+            _crashed = host;
+            _toServer.IsLost = _toClient.IsLost = true;
+        }
+
+        if (silently)
+        {
+            StartLossTimer();
+        }
+        else
+        {
+            Break(new SwarmException(SwarmErrorCode.Unavailable, $"the connection to {host} broke"));
+        }
+    }
+
+    private void CloseIfDone()
+    {
+        lock (_gate)
+        {
+            if (!_isLast || _reservedCalls > 0 || _clientCalls.Count > 0)
+            {
+                return;
+            }
+        }
+
+        Break(new SwarmException(SwarmErrorCode.Aborted, "the connection was closed"));
+    }
+
+    private void Send(bool toServer, int size, Action chunk)
+    {
+        (LinkEnd from, LinkEnd to, TransmissionQueue direction) = toServer ? (Client, Server, _toServer) : (Server, Client, _toClient);
+        if (IsBroken)
+        {
+            return;
+        }
+
+        LinkDecision decision = _network.Options.Policy?.Decide(from.Host, to.Host, size) ?? LinkDecision.Deliver();
+        lock (_gate)
+        {
+            if (_broken is not null || direction.IsLost)
+            {
+                return;
+            }
+
+            switch (decision.Action)
+            {
+                case LinkAction.Deliver:
+                    direction.Send(decision.Delay, () => Arrive(chunk));
+                    return;
+                case LinkAction.Drop:
+                    direction.IsLost = true;
+                    break;
+                case LinkAction.Reset:
+                    direction.Send(decision.Delay, () => Break(CreateBrokenError()));
+                    direction.IsLost = true;
+                    return;
+            }
+        }
+
+        StartLossTimer();
+    }
+
+    private void Arrive(Action chunk)
+    {
+        if (!IsBroken)
+        {
+            chunk();
+        }
+    }
+
+    private void StartLossTimer()
+    {
+        lock (_gate)
+        {
+            if (_broken is null)
+            {
+                _lossTimer ??= Client.Mailbox.Time.CreateTimer(
+                    _ => Break(CreateBrokenError()), null, LossTimeout, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    private SwarmException CreateBrokenError() => new(SwarmErrorCode.Unavailable, $"the connection between {Client.Host} and {Server.Host} broke");
+
+    private void ConnectTimedOut(string address)
+    {
+        if (!_open)
+        {
+            Break(new SwarmException(
+                SwarmErrorCode.Unavailable, $"no response from {address}. Check the address and that the manager is running."));
+        }
+    }
+
+    // Runs in the server's mailbox.
+    private void Accept(ByteString? certificate, RpcTrust trust, string address, string serverName)
+    {
+        NodeCredentials? serverCredentials = null;
+        SwarmException? rejection = null;
+        try
+        {
+            (Peer, serverCredentials) = Listener is null
+                ? throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: "
+                    + "nothing listens there. Check the address and that the manager is running.")
+                : Listener.Accept(certificate, Client.Host);
+        }
+        catch (SwarmException e)
+        {
+            rejection = e.Code == SwarmErrorCode.Unavailable ? e
+                : new SwarmException(SwarmErrorCode.Unauthenticated,
+                    $"the manager at {address} rejected this {trust.Side}'s certificate: {e.Message}", e);
+        }
+
+        ByteString? own = serverCredentials?.Pair.CertificatePem;
+        Send(toServer: false, own?.Length ?? 0, () => Finish(rejection, own, trust, address, serverName));
+    }
+
+    // Runs in the client's mailbox.
+    private void Finish(SwarmException? rejection, ByteString? certificate, RpcTrust trust, string address, string serverName)
+    {
+        SwarmException? problem = rejection ?? ValidateServer(certificate, trust, address, serverName);
+        if (problem is not null)
+        {
+            Break(problem);
+            return;
+        }
+
+        while (true)
+        {
+            Action? next;
+            lock (_gate)
+            {
+                _accepted = true;
+                if (!_beforeOpen.TryDequeue(out next))
+                {
+                    _open = true;
+                    _connectTimer?.Dispose();
+                    return;
+                }
+            }
+
+            next();
+        }
+    }
+
+    private SwarmException? ValidateServer(ByteString? certificate, RpcTrust trust, string address, string serverName)
+    {
+        if (!trust.IsVerified)
+        {
+            return null;
+        }
+
+        try
+        {
+            if (certificate is null || trust.RootPem is not { } root)
+            {
+                throw new SwarmException(SwarmErrorCode.Unauthenticated, "the server or this node has no certificate");
+            }
+
+            ICertificateIssuer issuer = _network.Options.Issuer;
+            issuer.Verify(certificate, root, Client.Mailbox.Time.GetUtcNow());
+            NodeCertificateInfo info = issuer.Read(certificate, root);
+            lock (_gate)
+            {
+                _trustedUntil = info.NotAfter;
+            }
+
+            bool hasName = serverName == info.NodeId || serverName == SwarmRoleNames.OrganizationalUnit(info.Role)
+                || (serverName == SwarmRoleNames.CertificateAuthority && info.Role == Api.NodeRole.Manager);
+            return hasName ? null
+                : throw new SwarmException(SwarmErrorCode.Unauthenticated,
+                    $"its certificate is not valid for {serverName}. It is another node, or not a manager of this cluster.");
+        }
+        catch (SwarmException e)
+        {
+            return new SwarmException(SwarmErrorCode.Unauthenticated, $"cannot trust the server at {address}: {e.Message}", e);
+        }
+    }
+}
+
+/// <summary>One end of a connection: the name of its host, and the mailbox that processes what arrives.</summary>
+internal sealed record LinkEnd(string Host, Mailbox Mailbox);

@@ -1,0 +1,326 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Security;
+
+/// <summary>
+/// Creates real keys and certificates: ECDSA with P-256 and SHA-256. The random numbers come from the operating system. The certificates
+/// have the same form as in SwarmKit, so nodes of both kinds trust each other. Thread-safe.
+/// </summary>
+public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
+{
+    private const string AuthorityKeyIdentifier = "2.5.29.35";
+    private const int RootYears = 20;
+    private const int SerialBytes = 16;
+    private const int MaxRequestSize = 16 * 1024;
+    private const int MinRsaBits = 2048;
+
+    /// <summary>Gets the shared instance. It has no state.</summary>
+    public static OperatingSystemCertificateIssuer Instance { get; } = new();
+
+    /// <inheritdoc/>
+    public CertificateKeyPair CreateRoot(DateTimeOffset now)
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var subject = new CertificateSubject("", "", SwarmRoleNames.CertificateAuthority);
+        var request = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(
+            new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
+        request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
+        DateTimeOffset from = WholeSeconds(now - ClusterCa.Backdate);
+        using X509Certificate2 root = request.Create(
+            request.SubjectName, X509SignatureGenerator.CreateForECDsa(key), from, WholeSeconds(now).AddYears(RootYears), NewSerial());
+        return new CertificateKeyPair(ToPem(root.ExportCertificatePem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
+    }
+
+    /// <inheritdoc/>
+    public CertificateKeyPair CreateRequest()
+    {
+        using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(new X500DistinguishedNameBuilder().Build(), key, HashAlgorithmName.SHA256);
+        return new CertificateKeyPair(ToPem(request.CreateSigningRequestPem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
+    }
+
+    /// <inheritdoc/>
+    public void CheckRequest(ByteString requestPem) => _ = OpenRequest(requestPem);
+
+    /// <inheritdoc/>
+    public ByteString Issue(
+        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+    {
+        PublicKey key = OpenRequest(requestPem).PublicKey;
+        using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
+        var certificate = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
+        AddExtensions(certificate, issuer, subject.ServerNames);
+
+        // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the root
+        // has expired.
+        DateTimeOffset rootEnd = issuer.NotAfter.ToUniversalTime();
+        using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
+        using X509Certificate2 signed = certificate.Create(
+            issuer.SubjectName, Generator(signer), WholeSeconds(notBefore), WholeSeconds(notAfter < rootEnd ? notAfter : rootEnd), NewSerial());
+        return CertificateSignature.Verify(signed, issuer)
+            ? ToPem(signed.ExportCertificatePem())
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+    }
+
+    /// <inheritdoc/>
+    public NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    {
+        IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
+        IReadOnlyList<X509Certificate2> roots = [];
+        try
+        {
+            roots = PemCertificates.Read(rootPem, "root certificate");
+            return Read(chain[0], [.. chain.Skip(1), .. roots]);
+        }
+        finally
+        {
+            DisposeAll(chain.Concat(roots));
+        }
+    }
+
+    /// <inheritdoc/>
+    public CertificateInfo ReadSubject(ByteString certificatePem)
+    {
+        IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem);
+        try
+        {
+            return new CertificateInfo(
+                CertificateSubject.Read(chain[0]), chain[0].NotBefore.ToUniversalTime(), chain[0].NotAfter.ToUniversalTime());
+        }
+        finally
+        {
+            DisposeAll(chain);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
+    {
+        IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
+        IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(rootPem, "root certificate");
+        string? problem = CertificatePathValidator.FindProblem(chain[0], [.. chain.Skip(1)], roots, CertificatePurpose.Client, now);
+        DisposeAll(chain.Concat(roots));
+
+        if (problem is not null)
+        {
+            throw new SwarmException(SwarmErrorCode.Unauthenticated, $"the certificate is not trusted: {problem}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    {
+        try
+        {
+            using X509Certificate2 certificate = PemCertificates.Read(certificatePem)[0];
+            using AsymmetricAlgorithm key = OpenKey(keyPem);
+            return certificate.PublicKey.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(key.ExportSubjectPublicKeyInfo());
+        }
+        catch (SwarmException)
+        {
+            return false;
+        }
+    }
+
+    /// <inheritdoc/>
+    public byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
+
+    /// <inheritdoc/>
+    public CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    {
+        using X509Certificate2 authority = OpenAuthority(authorityPem);
+        return new CertificateAuthorityInfo(
+            ByteString.CopyFrom(authority.SubjectName.RawData),
+            ByteString.CopyFrom(authority.PublicKey.ExportSubjectPublicKeyInfo()),
+            authority.NotAfter.ToUniversalTime());
+    }
+
+    /// <inheritdoc/>
+    public ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    {
+        ArgumentNullException.ThrowIfNull(root);
+        using X509Certificate2 authority = OpenAuthority(authorityPem);
+        using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
+        using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
+        var request = new CertificateRequest(authority.SubjectName, authority.PublicKey, HashAlgorithmName.SHA256);
+        foreach (X509Extension extension in authority.Extensions.Where(static e => e.Oid?.Value != AuthorityKeyIdentifier))
+        {
+            request.CertificateExtensions.Add(extension);
+        }
+
+        using X509Certificate2 cross = request.Create(
+            issuer.SubjectName,
+            Generator(signer),
+            authority.NotBefore.ToUniversalTime(),
+            authority.NotAfter.ToUniversalTime(),
+            NewSerial());
+        return CertificateSignature.Verify(cross, issuer)
+            ? ToPem(cross.ExportCertificatePem())
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+    }
+
+    /// <inheritdoc/>
+    public ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    {
+        ArgumentNullException.ThrowIfNull(authority);
+        using X509Certificate2 certificate = OpenAuthority(authority.CertificatePem);
+        using AsymmetricAlgorithm key = OpenKey(authority.KeyPem);
+        CertificateRequest request = key is RSA rsa
+            ? new CertificateRequest(certificate.SubjectName, rsa, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1)
+            : new CertificateRequest(certificate.SubjectName, (ECDsa)key, HashAlgorithmName.SHA256);
+        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(true, false, 0, critical: true));
+        return ToPem(request.CreateSigningRequestPem());
+    }
+
+    private static NodeCertificateInfo Read(X509Certificate2 certificate, IReadOnlyList<X509Certificate2> authorities)
+    {
+        CertificateSubject subject = CertificateSubject.Read(certificate);
+        if (!SwarmRoleNames.TryParse(subject.OrganizationalUnit, out NodeRole role) || subject.CommonName.Length == 0
+            || subject.Organization.Length == 0)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument,
+                "this is not a node certificate: "
+                + "its subject must have O (cluster), OU (swarm-manager or swarm-worker) and CN (node)");
+        }
+
+        // While a cluster changes its root, nodes do not trust the new root yet. Its cross certificate follows the node certificate.
+        X509Certificate2? issuer = authorities.FirstOrDefault(authority => CertificateSignature.Verify(certificate, authority));
+        return new NodeCertificateInfo(subject.CommonName, role, subject.Organization, certificate.NotBefore.ToUniversalTime(),
+            certificate.NotAfter.ToUniversalTime(), ByteString.CopyFrom(certificate.IssuerName.RawData),
+            issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo()));
+    }
+
+    // A certificate without server names can be used only as a client certificate.
+    private static void AddExtensions(CertificateRequest certificate, X509Certificate2 issuer, string[] serverNames)
+    {
+        var usages = new OidCollection();
+        if (serverNames.Length > 0)
+        {
+            usages.Add(new Oid("1.3.6.1.5.5.7.3.1"));
+        }
+
+        usages.Add(new Oid("1.3.6.1.5.5.7.3.2"));
+        var extensions = certificate.CertificateExtensions;
+        extensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature | X509KeyUsageFlags.KeyEncipherment, critical: true));
+        extensions.Add(new X509EnhancedKeyUsageExtension(usages, critical: false));
+        extensions.Add(new X509BasicConstraintsExtension(false, false, 0, critical: true));
+        extensions.Add(new X509SubjectKeyIdentifierExtension(certificate.PublicKey, critical: false));
+        if (issuer.Extensions.OfType<X509SubjectKeyIdentifierExtension>().Any())
+        {
+            extensions.Add(X509AuthorityKeyIdentifierExtension.CreateFromCertificate(issuer, true, false));
+        }
+
+        if (serverNames.Length > 0)
+        {
+            var names = new SubjectAlternativeNameBuilder();
+            Array.ForEach(serverNames, names.AddDnsName);
+            extensions.Add(names.Build());
+        }
+    }
+
+    private static CertificateRequest OpenRequest(ByteString pem)
+    {
+        if (pem.Length > MaxRequestSize)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the certificate request is larger than {MaxRequestSize} bytes");
+        }
+
+        try
+        {
+            CertificateRequest request = CertificateRequest.LoadSigningRequestPem(
+                Encoding.UTF8.GetString(pem.Span), HashAlgorithmName.SHA256, CertificateRequestLoadOptions.Default,
+                RSASignaturePadding.Pkcs1);
+            CheckStrength(request.PublicKey);
+            return request;
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException or FormatException or NotSupportedException)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the certificate request is not valid: {e.Message}", e);
+        }
+    }
+
+    private static void CheckStrength(PublicKey key)
+    {
+        using ECDsa? elliptic = key.GetECDsaPublicKey();
+        using RSA? rsa = key.GetRSAPublicKey();
+        if (elliptic is not { KeySize: >= 256 } && rsa is not { KeySize: >= MinRsaBits })
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument,
+                "the certificate request is not valid: "
+                + $"its key must be an elliptic curve key of at least 256 bits or an RSA key of at least {MinRsaBits} bits");
+        }
+    }
+
+    private static AsymmetricAlgorithm OpenKey(ByteString pem)
+    {
+        string text = Encoding.UTF8.GetString(pem.Span);
+        return TryImport(ECDsa.Create(), text) ?? TryImport(RSA.Create(), text)
+            ?? throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a supported private key in PEM");
+    }
+
+    // Do not include the message of the exception, because no part of a key may appear in a log.
+    private static AsymmetricAlgorithm? TryImport(AsymmetricAlgorithm key, string pem)
+    {
+        try
+        {
+            key.ImportFromPem(pem);
+            return key;
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException or NotSupportedException)
+        {
+            key.Dispose();
+            return null;
+        }
+    }
+
+    private static X509SignatureGenerator Generator(AsymmetricAlgorithm key) => key is RSA rsa
+        ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
+        : X509SignatureGenerator.CreateForECDsa((ECDsa)key);
+
+    private static byte[] NewSerial()
+    {
+        // The serial number must be positive and not zero.
+        byte[] serial = RandomBytes(SerialBytes);
+        serial[0] = (byte)((serial[0] & 0x7f) | 0x40);
+        return serial;
+    }
+
+#pragma warning disable RS0030 // This class is the I/O adapter for random numbers: keys, tokens and serial numbers.
+    private static byte[] RandomBytes(int count) => RandomNumberGenerator.GetBytes(count);
+#pragma warning restore RS0030
+
+    private static DateTimeOffset WholeSeconds(DateTimeOffset time) => DateTimeOffset.FromUnixTimeSeconds(time.ToUnixTimeSeconds());
+
+    private static ByteString ToPem(string pem) => ByteString.CopyFromUtf8(pem.EndsWith('\n') ? pem : pem + "\n");
+
+    private static void DisposeAll(IEnumerable<X509Certificate2> certificates)
+    {
+        foreach (X509Certificate2 certificate in certificates)
+        {
+            certificate.Dispose();
+        }
+    }
+
+    private static X509Certificate2 OpenAuthority(ByteString pem)
+    {
+        IReadOnlyList<X509Certificate2> certificates = PemCertificates.Read(pem, "certificate of the authority");
+        if (certificates.Count == 1
+            && certificates[0].Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault() is { CertificateAuthority: true })
+        {
+            return certificates[0];
+        }
+
+        DisposeAll(certificates);
+
+        throw new SwarmException(
+            SwarmErrorCode.InvalidArgument, "this must be exactly one certificate, and it must be allowed to sign other certificates");
+    }
+}

@@ -1,0 +1,87 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Scheduler;
+
+/// <summary>Reads and writes the reason why a task is pending, as a label for programs. Thread-safe.</summary>
+/// <remarks>
+/// The label exists only while the task is pending. The status of the task has the same reason as a text for people. The API of SwarmKit
+/// has no field for the reason, but managers that do not know the label keep it.
+/// </remarks>
+public static class PendingReason
+{
+    /// <summary>
+    /// The name of the label. Its value is one or several reasons with commas, the most frequent first: <c>REASON=NODES</c>.
+    /// </summary>
+    public const string Label = SwarmDefaults.WaitingLabel;
+
+    /// <summary>The value if the cluster has no nodes.</summary>
+    public const string NoNodes = "no-nodes";
+
+    /// <summary>The value if the task waits for networks.</summary>
+    public const string Networks = "networks";
+
+    /// <summary>Sets the reason why a task is pending.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="reason">The value of the label. An empty value removes the label.</param>
+    /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
+    public static ApiTask With(ApiTask task, string reason)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        ArgumentNullException.ThrowIfNull(reason);
+        if (Of(task) == reason)
+        {
+            return task;
+        }
+
+        Annotations before = task.Annotations ?? new Annotations();
+        var labels = before.Labels.Where(static l => l.Key != Label).ToList();
+        if (reason.Length > 0)
+        {
+            labels.Add(new(Label, reason));
+        }
+
+        Annotations after = before.WithLabels(labels);
+        return task.WithAnnotations(after.CalculateSize() == 0 ? null : after);
+    }
+
+    /// <summary>Gets the reason why a task is pending.</summary>
+    /// <param name="task">The task.</param>
+    /// <returns>The value of the label. Empty if the task is not pending.</returns>
+    public static string Of(ApiTask task)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        return task.Annotations?.Labels.TryGetValue(Label, out string? reason) == true ? reason : "";
+    }
+
+    /// <summary>Gets the main reason why a task is pending, without the number of nodes.</summary>
+    /// <param name="task">The task.</param>
+    /// <returns>The reason that most nodes have, for example <c>insufficient-resources</c>. Empty if the task is not pending.</returns>
+    public static string MainOf(ApiTask task)
+    {
+        string reasons = Of(task);
+        int end = reasons.AsSpan().IndexOfAny('=', ',');
+        return end < 0 ? reasons : reasons[..end];
+    }
+
+    /// <summary>Gets the value of the label for a reason, without the number of nodes. Example: <c>insufficient-resources</c>.</summary>
+    /// <param name="reason">The reason.</param>
+    /// <returns>The value. Null for a plugin of the host program: then the label contains the name of the plugin.</returns>
+    public static string? ToLabelValue(PlacementReason reason) => reason switch
+    {
+        PlacementReason.NodeNotReady => "node-not-ready",
+        PlacementReason.NodeNotDescribed => "node-not-described",
+        PlacementReason.InsufficientResources => "insufficient-resources",
+        PlacementReason.MissingPlugin => "missing-plugin",
+        PlacementReason.ConstraintNotMet => "constraint-not-met",
+        PlacementReason.UnsupportedPlatform => "unsupported-platform",
+        PlacementReason.HostPortInUse => "host-port-in-use",
+        PlacementReason.MaxReplicasReached => "max-replicas-reached",
+        PlacementReason.NetworkNotReachable => "network-not-reachable",
+        PlacementReason.VolumeNotAvailable => "volume-not-available",
+        _ => null,
+    };
+}
