@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Api;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tasks;
@@ -51,3 +52,8 @@ internal sealed class RuntimeStatusReader(string taskId, ILogger logger)
         return runtimeStatus;
     }
 }
+
+/// <summary>The container and ports of a running task, as its controller reports them.</summary>
+/// <param name="Container">The process id and exit code. Null if unknown.</param>
+/// <param name="Ports">The ports that the task listens on. Null if unknown.</param>
+internal readonly record struct TaskRuntimeStatus(ContainerStatus? Container, PortStatus? Ports);

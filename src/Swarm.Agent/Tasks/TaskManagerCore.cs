@@ -35,19 +35,20 @@ internal sealed class TaskManagerCore
     private TaskStatus _status;
     private TaskDecision _decision;
     private DateTimeOffset? _notBefore;
+    private AssignmentPhase _assignment;
+    private ShutdownPhase _shutdown;
+    private NetworkPhase _networks;
+
+    // What the next operation waits for.
     private bool _hasController;
     private bool _needsDependencies;
+
+    // The changes that the store and the controller have not received yet.
     private bool _savePending;
     private bool _updatePending;
-    private bool _draining;
-    private bool _terminating;
+
     private bool _isAbandoned;
     private DateTimeOffset? _unreachableSince;
-    private bool _unassigned;
-    private bool _isDrained;
-    private bool _isReleased;
-    private bool _removed;
-    private bool _deleted;
     private int _removeAttempts;
     private int _releaseAttempts;
     private ApiTask? _reassigned;
@@ -62,10 +63,45 @@ internal sealed class TaskManagerCore
         _task = stored.Task;
         _status = stored.Status ?? stored.Task.Status ?? new TaskStatus();
         SavedStatus = _status;
-        _unassigned = !stored.IsAssigned;
+        _assignment = stored.IsAssigned ? AssignmentPhase.Assigned : AssignmentPhase.Unassigned;
         _savePending = !isStored;
         _needsDependencies = TaskDependencies.GetIds(stored.Task).Any();
         _decision = TaskStateMachine.Next(_status.State, Desired);
+    }
+
+    // The three phases are independent of each other. Each only moves forward.
+    private enum AssignmentPhase
+    {
+        Assigned,
+
+        /// <summary>The manager removed the assignment. The work must stop, and the controller must remove its parts.</summary>
+        Unassigned,
+
+        /// <summary>The controller has removed the parts, or has failed too often. The task is still in the store.</summary>
+        Removed,
+        Deleted,
+    }
+
+    private enum ShutdownPhase
+    {
+        None,
+
+        /// <summary>The node shuts down. The task must stop within its grace period.</summary>
+        Draining,
+
+        /// <summary>The time for draining is over. The task must stop immediately.</summary>
+        Terminating,
+    }
+
+    private enum NetworkPhase
+    {
+        Connected,
+
+        /// <summary>No node sends new connections to the task.</summary>
+        Drained,
+
+        /// <summary>The connections are removed, or their removal has failed too often.</summary>
+        Released,
     }
 
     /// <summary>The task as last assigned.</summary>
@@ -78,25 +114,25 @@ internal sealed class TaskManagerCore
     internal TaskStatus SavedStatus { get; private set; }
 
     /// <summary>True if the work of the task has ended and this is on disk.</summary>
-    internal bool HasEnded => _deleted || (_status.State.IsTerminal() && !_savePending);
+    internal bool HasEnded => IsDeleted || (_status.State.IsTerminal() && !_savePending);
 
     /// <summary>
     /// True if the node can shut down: the work of the task has ended, this is on disk, and the task has no connections to networks. Also
     /// true if the task cannot be stopped.
     /// </summary>
-    internal bool IsFinished => _deleted || _isAbandoned || (HasEnded && (_isReleased || !HasNetworks(_task)));
+    internal bool IsFinished => IsDeleted || _isAbandoned || (HasEnded && !HasConnections);
 
     /// <summary>True if the node shuts down without the end of the task, because the executor does not respond.</summary>
     internal bool IsAbandoned => _isAbandoned && !HasEnded;
 
     /// <summary>True if the task must stop without a grace period. This cancels a <see cref="TaskStepKind.Drain"/> step.</summary>
-    internal bool IsTerminating => _terminating;
+    internal bool IsTerminating => _shutdown == ShutdownPhase.Terminating;
 
     /// <summary>True if the task was deleted from the store.</summary>
-    internal bool IsDeleted => _deleted;
+    internal bool IsDeleted => _assignment == AssignmentPhase.Deleted;
 
     /// <summary>True if the task is no longer assigned to this node.</summary>
-    internal bool IsUnassigned => _unassigned;
+    internal bool IsUnassigned => _assignment != AssignmentPhase.Assigned;
 
     /// <summary>
     /// Decides whether to cancel the operation in progress. A request to stop cancels every operation except the stop itself. A pending
@@ -107,7 +143,7 @@ internal sealed class TaskManagerCore
     internal bool ShouldCancel(TaskOperation current) =>
         (current == TaskOperation.Wait && (_savePending || _updatePending))
         || (Desired > TaskState.Complete && current is TaskOperation.Prepare or TaskOperation.Start or TaskOperation.Wait)
-        || (_terminating && current == TaskOperation.Shutdown);
+        || (IsTerminating && current == TaskOperation.Shutdown);
 
     /// <summary>An executor created a controller for the task.</summary>
     internal void ControllerCreated() => _hasController = true;
@@ -134,7 +170,7 @@ internal sealed class TaskManagerCore
     /// <param name="task">The task.</param>
     internal void Assign(ApiTask task)
     {
-        if (_unassigned)
+        if (IsUnassigned)
         {
             // The cleanup is in progress and cannot be cancelled. The new assignment starts after it.
             _reassigned = task;
@@ -164,8 +200,11 @@ internal sealed class TaskManagerCore
     internal void Unassign()
     {
         TaskState before = Desired;
-        _savePending |= !_unassigned;
-        _unassigned = true;
+        if (!IsUnassigned)
+        {
+            (_assignment, _savePending) = (AssignmentPhase.Unassigned, true);
+        }
+
         _reassigned = null;
         DesiredStateChanged(before);
     }
@@ -183,14 +222,12 @@ internal sealed class TaskManagerCore
     /// <summary>The node shuts down and stops its tasks.</summary>
     internal void Drain()
     {
-        if (OutlivesNode)
+        if (!OutlivesNode && !IsDraining)
         {
-            return;
+            TaskState before = Desired;
+            _shutdown = ShutdownPhase.Draining;
+            DesiredStateChanged(before);
         }
-
-        TaskState before = Desired;
-        _draining = true;
-        DesiredStateChanged(before);
     }
 
     /// <summary>Draining exceeded its time limit. Stop the task without a grace period.</summary>
@@ -202,7 +239,7 @@ internal sealed class TaskManagerCore
         }
 
         Drain();
-        _terminating = true;
+        _shutdown = ShutdownPhase.Terminating;
         if (_decision.Operation == TaskOperation.Shutdown)
         {
             _decision = _decision with { Operation = TaskOperation.Terminate };
@@ -231,7 +268,7 @@ internal sealed class TaskManagerCore
     internal void Ended(in TaskOutcome outcome, bool interrupted, TaskRuntimeStatus runtimeStatus, DateTimeOffset now)
     {
         ApplyRuntimeStatus(runtimeStatus);
-        bool isUnreachable = _draining && outcome is
+        bool isUnreachable = IsDraining && outcome is
         {
             Kind: TaskOutcomeKind.Temporary, Operation: TaskOperation.Shutdown or TaskOperation.Terminate,
         };
@@ -242,16 +279,16 @@ internal sealed class TaskManagerCore
     }
 
     /// <summary>A <see cref="TaskStepKind.Drain"/> step ended, with or without an error.</summary>
-    internal void Drained() => _isDrained = true;
+    internal void Drained() => _networks = NetworkPhase.Drained;
 
     /// <summary>A <see cref="TaskStepKind.Release"/> step ended.</summary>
     /// <param name="succeeded">True if the task has no connections to networks.</param>
     /// <param name="now">The time.</param>
     internal void ReleaseEnded(bool succeeded, DateTimeOffset now)
     {
-        _releaseAttempts++;
-        _isReleased = succeeded || _releaseAttempts >= MaxRemoveAttempts;
-        _notBefore = _isReleased ? null : now + _retryDelay;
+        bool isReleased = ++_releaseAttempts >= MaxRemoveAttempts || succeeded;
+        _networks = isReleased ? NetworkPhase.Released : _networks;
+        _notBefore = isReleased ? null : now + _retryDelay;
     }
 
     /// <summary>The update of the controller ended, with or without an error.</summary>
@@ -262,7 +299,7 @@ internal sealed class TaskManagerCore
     internal void Saved(StoredTask saved)
     {
         SavedStatus = saved.Status ?? SavedStatus;
-        _savePending = !ReferenceEquals(saved.Task, _task) || !ReferenceEquals(saved.Status, _status) || saved.IsAssigned == _unassigned;
+        _savePending = !ReferenceEquals(saved.Task, _task) || !ReferenceEquals(saved.Status, _status) || saved.IsAssigned == IsUnassigned;
     }
 
     /// <summary>The removal ended.</summary>
@@ -271,13 +308,14 @@ internal sealed class TaskManagerCore
     /// <param name="isUnreachable">True if the executor does not respond. The removal is then repeated until the node shuts down.</param>
     internal void RemoveEnded(bool succeeded, DateTimeOffset now, bool isUnreachable = false)
     {
-        _removeAttempts += isUnreachable && !_draining ? 0 : 1;
-        _removed = succeeded || _removeAttempts >= MaxRemoveAttempts;
-        _notBefore = _removed ? null : now + _retryDelay;
+        _removeAttempts += isUnreachable && !IsDraining ? 0 : 1;
+        bool isRemoved = _removeAttempts >= MaxRemoveAttempts || succeeded;
+        _assignment = isRemoved ? AssignmentPhase.Removed : _assignment;
+        _notBefore = isRemoved ? null : now + _retryDelay;
     }
 
     /// <summary>The task was deleted from the store.</summary>
-    internal void Deleted() => _deleted = true;
+    internal void Deleted() => _assignment = AssignmentPhase.Deleted;
 
     /// <summary>The new assignment, if the manager assigned the task again during the cleanup. Usually null.</summary>
     internal ApiTask? AssignedAgain => _reassigned;
@@ -289,7 +327,7 @@ internal sealed class TaskManagerCore
     {
         while (true)
         {
-            if (_deleted)
+            if (IsDeleted)
             {
                 return new TaskStep(TaskStepKind.Done);
             }
@@ -303,18 +341,18 @@ internal sealed class TaskManagerCore
 
             if (_savePending)
             {
-                return new TaskStep(TaskStepKind.Save, Value: new StoredTask(_task, _status, !_unassigned));
+                return new TaskStep(TaskStepKind.Save, Value: new StoredTask(_task, _status, !IsUnassigned));
             }
 
             bool ended = _status.State.IsTerminal() || !_hasController;
-            if (ended && !_isReleased && HasNetworks(_task))
+            if (ended && HasConnections)
             {
-                return _notBefore > now ? new TaskStep(TaskStepKind.Wait, Until: _notBefore) : new TaskStep(TaskStepKind.Release);
+                return WhenDue(TaskStepKind.Release, now);
             }
 
-            if (_unassigned && ended)
+            if (IsUnassigned && ended)
             {
-                return Cleanup(now);
+                return _assignment == AssignmentPhase.Removed || !_hasController ? new TaskStep(TaskStepKind.Delete) : WhenDue(TaskStepKind.Remove, now);
             }
 
             if (_updatePending && !ended)
@@ -339,23 +377,19 @@ internal sealed class TaskManagerCore
             }
 
             bool isStopping = _decision.Operation == TaskOperation.Shutdown && _status.State == TaskState.Running;
-            return isStopping && !_isDrained && HasNetworks(_task)
+            return isStopping && _networks == NetworkPhase.Connected && HasNetworks(_task)
                 ? new TaskStep(TaskStepKind.Drain)
                 : new TaskStep(TaskStepKind.Operate, _decision.Operation);
         }
     }
 
-    private TaskState Desired => _unassigned ? TaskState.Remove : _draining ? Max(TaskState.Shutdown, _task.DesiredState) : _task.DesiredState;
+    private TaskState Desired => IsUnassigned ? TaskState.Remove : IsDraining ? Max(TaskState.Shutdown, _task.DesiredState) : _task.DesiredState;
 
-    private TaskStep Cleanup(DateTimeOffset now)
-    {
-        if (_removed || !_hasController)
-        {
-            return new TaskStep(TaskStepKind.Delete);
-        }
+    private bool IsDraining => _shutdown != ShutdownPhase.None;
 
-        return _notBefore > now ? new TaskStep(TaskStepKind.Wait, Until: _notBefore) : new TaskStep(TaskStepKind.Remove);
-    }
+    private bool HasConnections => _networks != NetworkPhase.Released && HasNetworks(_task);
+
+    private TaskStep WhenDue(TaskStepKind kind, DateTimeOffset now) => _notBefore > now ? new(TaskStepKind.Wait, Until: _notBefore) : new(kind);
 
     private void DesiredStateChanged(TaskState before)
     {
@@ -373,7 +407,7 @@ internal sealed class TaskManagerCore
 
     private void ApplyDecision(in TaskDecision decision, DateTimeOffset now)
     {
-        bool forced = _terminating && decision.Operation == TaskOperation.Shutdown;
+        bool forced = IsTerminating && decision.Operation == TaskOperation.Shutdown;
         _decision = forced ? decision with { Operation = TaskOperation.Terminate } : decision;
         _notBefore = decision.Delay > TimeSpan.Zero && !forced ? now + _retryDelay : null;
         bool moved = decision.State != _status.State;

@@ -10,3 +10,34 @@ namespace Swarm.Agent.Tasks;
 /// <param name="Value">The task, for <see cref="TaskStepKind.Save"/> and <see cref="TaskStepKind.Update"/>.</param>
 internal readonly record struct TaskStep(
     TaskStepKind Kind, TaskOperation Operation = TaskOperation.None, DateTimeOffset? Until = null, StoredTask? Value = null);
+
+/// <summary>The kinds of steps of <see cref="TaskManagerCore"/>.</summary>
+internal enum TaskStepKind
+{
+    /// <summary>Wait for the next input, or until the given time.</summary>
+    Wait,
+
+    /// <summary>Write the task to the state store, then report its status.</summary>
+    Save,
+
+    /// <summary>Send the changed task to its controller.</summary>
+    Update,
+
+    /// <summary>Wait until no node sends new connections to the task.</summary>
+    Drain,
+
+    /// <summary>Execute an operation of the task state machine.</summary>
+    Operate,
+
+    /// <summary>Remove the connections of the task to its networks.</summary>
+    Release,
+
+    /// <summary>Let the controller remove the remaining parts of the task.</summary>
+    Remove,
+
+    /// <summary>Delete the task from the state store.</summary>
+    Delete,
+
+    /// <summary>The task needs no further steps.</summary>
+    Done,
+}
