@@ -6,7 +6,6 @@ using Swarm.Agent.Tasks;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;
 
@@ -132,7 +131,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         {
             if (!publication.End.IsCancellationRequested)
             {
-                LogSendFailed(logger, send.SubscriptionId, TextOf(e));
+                LogSendFailed(logger, send.SubscriptionId, ErrorText.Of(e));
                 Execute(machine.Failed(send.SubscriptionId));
             }
 
@@ -157,14 +156,12 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         }
         catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
         {
-            LogSendFailed(logger, close.SubscriptionId, TextOf(e));
+            LogSendFailed(logger, close.SubscriptionId, ErrorText.Of(e));
         }
 
         publication.Cancel();
         publication.Resume();
     }
-
-    private static string TextOf(Exception error) => error is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : error.Message;
 
     [LoggerMessage(EventId = 102, EventName = "OutputNotRead", Level = LogLevel.Warning,
         Message = "Cannot read the output of task {TaskId}: {Reason}")]

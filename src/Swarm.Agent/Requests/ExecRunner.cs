@@ -45,7 +45,7 @@ internal sealed partial class ExecRunner(
             // The client or the manager has disconnected, or the executor's code failed. Only this program is affected.
             if (!stopping.IsCancellationRequested)
             {
-                LogEnded(logger, e is RpcException error ? RpcErrors.ToSwarmException(error).Message : e.Message);
+                LogEnded(logger, ErrorText.Of(e));
             }
         }
         finally
@@ -61,14 +61,7 @@ internal sealed partial class ExecRunner(
     private async Task RunAsync(ExecStart start, AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call)
     {
         TaskRunner? task = tasks.Running.FirstOrDefault(runner => runner.Id == start.TaskId);
-        string rejection = options.MaxExecs == 0 ? "this node does not allow programs in its tasks"
-            : _running > options.MaxExecs ? $"this node already runs {options.MaxExecs} programs for clients, which is the maximum. End one first"
-            : task is null ? $"task {start.TaskId} does not run on this node any longer"
-            : !task.ControllerDecided.IsCompleted
-                ? $"task {start.TaskId} is not ready yet, because the node still removes the leftovers of old tasks. Try again later"
-            : task.Controller is ITaskExecSource ? ""
-            : $"tasks of the runtime '{RuntimePlugins.NameOf(task.Core.Task)}' cannot run more programs";
-        if (rejection.Length > 0)
+        if (FindRejection(start.TaskId, task) is { } rejection)
         {
             await RejectAsync(call, rejection);
             return;
@@ -95,6 +88,18 @@ internal sealed partial class ExecRunner(
             }
         });
     }
+
+    // Returns null if the program can start.
+    private string? FindRejection(string taskId, TaskRunner? task) => task switch
+    {
+        _ when options.MaxExecs == 0 => "this node does not allow programs in its tasks",
+        _ when _running > options.MaxExecs => $"this node already runs {options.MaxExecs} programs for clients, which is the maximum. End one first",
+        null => $"task {taskId} does not run on this node any longer",
+        { ControllerDecided.IsCompleted: false } =>
+            $"task {taskId} is not ready yet, because the node still removes the leftovers of old tasks. Try again later",
+        { Controller: not ITaskExecSource } => $"tasks of the runtime '{RuntimePlugins.NameOf(task.Core.Task)}' cannot run more programs",
+        _ => null,
+    };
 
     private async Task RejectAsync(AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call, string rejection)
     {

@@ -56,7 +56,7 @@ internal sealed partial class ImageRunner(
             // The client or the manager has disconnected. The client receives the reason from the manager.
             if (!stopping.IsCancellationRequested)
             {
-                LogEnded(logger, e is RpcException error ? RpcErrors.ToSwarmException(error).Message : e.Message);
+                LogEnded(logger, ErrorText.Of(e));
             }
         }
     }

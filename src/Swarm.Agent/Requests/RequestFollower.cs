@@ -2,9 +2,9 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
+using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Rpc;
 
 namespace Swarm.Agent.Requests;
 
@@ -40,12 +40,12 @@ internal sealed partial class RequestFollower(
             {
                 if (!connection.Closed.IsCancellationRequested)
                 {
-                    LogInterrupted(logger, e is RpcException error ? RpcErrors.ToSwarmException(error).Message : e.Message);
+                    LogInterrupted(logger, ErrorText.Of(e));
                 }
             }
 
             usage.Stop();
-            await WaitAsync(delay.Next(), connection.Closed);
+            await LimitedWait.DelayAsync(delay.Next(), mailbox.Time, connection.Closed);
         }
     }
 
@@ -74,18 +74,6 @@ internal sealed partial class RequestFollower(
                     // A newer manager can have more kinds of requests.
                     break;
             }
-        }
-    }
-
-    private async Task WaitAsync(TimeSpan delay, CancellationToken closed)
-    {
-        try
-        {
-            await Task.Delay(delay, mailbox.Time, closed);
-        }
-        catch (OperationCanceledException)
-        {
-            // The session has ended.
         }
     }
 

@@ -29,4 +29,17 @@ internal static class LimitedWait
             }
         }
     }
+
+    /// <summary>Waits for a time. A cancellation ends the wait without an error. Works also outside of a mailbox.</summary>
+    internal static async Task DelayAsync(TimeSpan delay, TimeProvider time, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await Task.Delay(delay, time, cancellationToken);
+        }
+        catch (OperationCanceledException)
+        {
+            // The caller checks its token.
+        }
+    }
 }

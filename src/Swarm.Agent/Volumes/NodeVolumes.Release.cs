@@ -90,7 +90,7 @@ internal sealed partial class NodeVolumes
             catch (RpcException e)
             {
                 LogNotReported(_logger, RpcErrors.ToSwarmException(e).Message);
-                await DelayAsync(connection.Closed);
+                await LimitedWait.DelayAsync(_options.RetryDelay, _mailbox.Time, connection.Closed);
             }
             catch (OperationCanceledException)
             {
@@ -99,18 +99,6 @@ internal sealed partial class NodeVolumes
         }
 
         _isReporting = false;
-    }
-
-    private async Task DelayAsync(CancellationToken cancellationToken)
-    {
-        try
-        {
-            await Task.Delay(_options.RetryDelay, _mailbox.Time, cancellationToken);
-        }
-        catch (OperationCanceledException)
-        {
-            // The session was closed.
-        }
     }
 
     [LoggerMessage(EventId = 132, EventName = "VolumesNotReported", Level = LogLevel.Information,

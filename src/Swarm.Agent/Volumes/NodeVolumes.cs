@@ -7,7 +7,6 @@ using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;
 
@@ -293,7 +292,7 @@ internal sealed partial class NodeVolumes
         {
             // The code of the plugin or the access to its directories failed. The machine tries again.
             return limit.IsCancellationRequested ? $"plugin {name} did not respond within {timeout.TotalSeconds:0.###} s"
-                : (e is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : e.Message).ReplaceLineEndings(" ");
+                : ErrorText.Of(e).ReplaceLineEndings(" ");
         }
     }
 

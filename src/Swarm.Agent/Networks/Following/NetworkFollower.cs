@@ -2,9 +2,10 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Agent;
+using Swarm.Agent.Threading;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Rpc;
 
 namespace Swarm.Networking.Agent;
 
@@ -75,11 +76,11 @@ public sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryDel
             {
                 if (!closed.IsCancellationRequested)
                 {
-                    LogInterrupted(_logger, e is RpcException error ? RpcErrors.ToSwarmException(error).Message : e.Message);
+                    LogInterrupted(_logger, ErrorText.Of(e));
                 }
             }
 
-            await WaitAsync(delay.Next(), closed);
+            await LimitedWait.DelayAsync(delay.Next(), time, closed);
         }
     }
 
@@ -87,7 +88,7 @@ public sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryDel
         Networks.NetworksClient client, string sessionId, Func<NetworkChanges, CancellationToken, Task> apply, CancellationToken closed)
     {
         using AsyncDuplexStreamingCall<FollowNetworksRequest, NetworkChanges> call = client.Follow(cancellationToken: closed);
-        var requests = new Requests(call.RequestStream, sessionId, GetStoppingTasks, () => WaitAsync(ReportInterval, closed), closed);
+        var requests = new Requests(call.RequestStream, sessionId, GetStoppingTasks, () => LimitedWait.DelayAsync(ReportInterval, time, closed), closed);
         Volatile.Write(ref _requests, requests);
         try
         {
@@ -102,18 +103,6 @@ public sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryDel
         finally
         {
             Interlocked.CompareExchange(ref _requests, null, requests);
-        }
-    }
-
-    private async Task WaitAsync(TimeSpan delay, CancellationToken closed)
-    {
-        try
-        {
-            await Task.Delay(delay, time, closed);
-        }
-        catch (OperationCanceledException)
-        {
-            // The session has ended.
         }
     }
 
