@@ -15,15 +15,14 @@ namespace Swarm.Agent.Nodes;
 /// </summary>
 internal sealed partial class AgentNetworks
 {
-    private readonly INodeNetworks? _networks;
+    // Null if the node has no networks.
+    private readonly PluginCalls<INodeNetworks>? _networks;
+
     private readonly TimeSpan _timeout;
     private readonly Mailbox _mailbox;
-    private readonly Mailbox _networksMailbox;
-    private readonly ILogger _logger;
     private readonly LatestValue<NodeDescription> _description;
     private NodeDescription? _last;
     private int _reconciling;
-    private Task _changes = Task.CompletedTask;
     private Task _configured = Task.CompletedTask;
 
     /// <summary>Creates the object.</summary>
@@ -33,11 +32,11 @@ internal sealed partial class AgentNetworks
     /// <param name="logger">Receives errors.</param>
     internal AgentNetworks(SwarmAgentOptions options, Mailbox mailbox, Mailbox networksMailbox, ILogger logger)
     {
-        _networks = options.Networks;
+        _networks = options.Networks is { } networks
+            ? new(networks, networksMailbox, mailbox.Time, (what, reason) => LogFailed(logger, what, reason))
+            : null;
         _timeout = options.RpcTimeout;
         _mailbox = mailbox;
-        _networksMailbox = networksMailbox;
-        _logger = logger;
         _description = new LatestValue<NodeDescription>(ReadDescriptionAsync);
     }
 
@@ -114,13 +113,16 @@ internal sealed partial class AgentNetworks
 
     private void Change(string what, Func<INodeNetworks, CancellationToken, Task> call)
     {
-        _changes = EnqueueAsync(_changes, what, call);
-        _configured = LimitedWait.ForAllAsync([_changes], _timeout, _mailbox.Time);
+        if (_networks is not null)
+        {
+            _networks.Change(what, call, _timeout);
+            _configured = LimitedWait.ForAllAsync([_networks.Changes], _timeout, _mailbox.Time);
+        }
     }
 
     private async void FollowWhenConfigured(SessionConnection connection)
     {
-        await _changes;
+        await _networks!.Changes;
         if (!connection.Closed.IsCancellationRequested)
         {
             await CallAsync(
@@ -140,35 +142,9 @@ internal sealed partial class AgentNetworks
         }
     }
 
-    private async Task EnqueueAsync(Task before, string what, Func<INodeNetworks, CancellationToken, Task> call)
-    {
-        await before;
-        await CallAsync(what, call, _timeout);
-    }
-
     // Returns the error text, or an empty string for success.
-    private async Task<string> CallAsync(string what, Func<INodeNetworks, CancellationToken, Task> call, TimeSpan timeout)
-    {
-        if (_networks is not { } networks)
-        {
-            return "";
-        }
-
-        using var end = new CancellationTokenSource(timeout, _mailbox.Time);
-        try
-        {
-            await _networksMailbox.RunAsync(() => call(networks, end.Token));
-            return "";
-        }
-        catch (Exception e)
-        {
-            string reason = e is OperationCanceledException && end.IsCancellationRequested
-                ? $"no response within {timeout.TotalSeconds:0.###} s"
-                : e.Message.ReplaceLineEndings(" ");
-            LogFailed(_logger, what, reason);
-            return reason;
-        }
-    }
+    private Task<string> CallAsync(string what, Func<INodeNetworks, CancellationToken, Task> call, TimeSpan timeout) =>
+        _networks?.CallAsync(what, call, timeout) ?? Task.FromResult("");
 
     [LoggerMessage(EventId = 118, EventName = "NetworksFailed", Level = LogLevel.Warning,
         Message = "The networks of this node could not {What}: {Reason}")]

@@ -13,42 +13,24 @@ namespace Swarm.Agent.Nodes;
 /// If an executor throws, the error is logged and the other executors continue. No method waits long for an executor that does not respond.
 /// Runs only in the agent's mailbox. The code of each executor runs in another mailbox, because it can block.
 /// </summary>
-internal sealed partial class ExecutorSet
+internal sealed partial class ExecutorSet(
+    SwarmAgentOptions options, IReadOnlyList<IExecutor> executors, Mailbox mailbox, ExecutorMailboxes executorMailboxes, ILogger logger)
 {
     // A busy machine can need longer than one description of the node may take. Then the call continues, and the next description uses its
     // result.
     private const int DescribeTimeouts = 3;
 
-    private readonly SwarmAgentOptions _options;
-    private readonly IReadOnlyList<IExecutor> _executors;
-    private readonly Mailbox _mailbox;
-    private readonly Mailbox[] _executorMailboxes;
-    private readonly ILogger _logger;
-    private readonly NodeDescription?[] _last;
-    private readonly string?[] _problems;
-    private readonly LatestValue<string>[] _descriptions;
-    private readonly Task[] _changes;
+    private readonly Entry[] _entries =
+    [
+        .. executors.Select(executor => new Entry(
+            executor.RuntimeName,
+            new(executor, executorMailboxes.Next(), mailbox.Time, (what, reason) => LogFailed(logger, executor.RuntimeName, what, reason)),
+            options.RpcTimeout * DescribeTimeouts)),
+    ];
+
     private readonly SortedSet<string> _reconciling = new(StringComparer.Ordinal);
     private Task _configured = Task.CompletedTask;
     private Node? _stored;
-
-    internal ExecutorSet(
-        SwarmAgentOptions options,
-        IReadOnlyList<IExecutor> executors,
-        Mailbox mailbox,
-        ExecutorMailboxes executorMailboxes,
-        ILogger logger)
-    {
-        _options = options;
-        _executors = executors;
-        _mailbox = mailbox;
-        _executorMailboxes = [.. executors.Select(_ => executorMailboxes.Next())];
-        _logger = logger;
-        _last = new NodeDescription?[executors.Count];
-        _problems = new string?[executors.Count];
-        _descriptions = [.. executors.Select((_, i) => new LatestValue<string>(() => DescribeAsync(i)))];
-        _changes = [.. executors.Select(static _ => Task.CompletedTask)];
-    }
 
     /// <summary>
     /// Called if the problem of an executor changes when it describes the node. The arguments are the runtime name and the error text, or
@@ -85,19 +67,20 @@ internal sealed partial class ExecutorSet
     internal async Task<NodeDescription?> DescribeAsync()
     {
         // The session also needs a part of this time.
-        using var limit = new CancellationTokenSource(_options.RpcTimeout / 2, _mailbox.Time);
-        Task<string?>[] calls = [.. _descriptions.Select(description => description.GetAsync(limit.Token))];
+        using var limit = new CancellationTokenSource(options.RpcTimeout / 2, mailbox.Time);
+        Task<string?>[] calls = [.. _entries.Select(entry => entry.Describing.GetAsync(limit.Token))];
         Task<NodeDescription?> networks = DescribeNetworks(limit.Token);
         Task<NodeDescription?> volumes = DescribeVolumes(limit.Token);
         for (int i = 0; i < calls.Length; i++)
         {
-            if (await calls[i] is { } problem)
+            if (await calls[i] is { } problem && problem != _entries[i].Problem)
             {
-                SetProblem(i, problem);
+                _entries[i].Problem = problem;
+                OnProblemChanged(_entries[i].Name, problem);
             }
         }
 
-        NodeDescription?[] parts = [.. _last, await networks, await volumes ?? new NodeDescription()];
+        NodeDescription?[] parts = [.. _entries.Select(static entry => entry.Description), await networks, await volumes ?? new NodeDescription()];
         NodeDescription known = NodeDescriptions.Merge([DescribeAgent(), .. parts.OfType<NodeDescription>()]);
         return !parts.Contains(null) && known.IsComplete() ? known : _stored is null ? null : known.Complete(_stored.Description);
     }
@@ -112,7 +95,7 @@ internal sealed partial class ExecutorSet
     /// false for the executors that are still busy.
     /// </returns>
     internal Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping) => LimitedWait.ForAllAsync(
-        [.. _executors.Select((_, i) => ReconcileAsync(i, knownTaskIds, stopping))], _options.RpcTimeout, _mailbox.Time);
+        [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, stopping))], options.RpcTimeout, mailbox.Time);
 
     /// <summary>Gets whether an executor can get tasks. False while it removes old tasks, because it could also remove new ones.</summary>
     /// <param name="executor">The executor.</param>
@@ -123,7 +106,7 @@ internal sealed partial class ExecutorSet
     /// </summary>
     internal Task ConfigureOwnNodeAsync()
     {
-        Configure(new Node { Id = _options.NodeId, Description = DescribeAgent() });
+        Configure(new Node { Id = options.NodeId, Description = DescribeAgent() });
         return WhenConfiguredAsync();
     }
 
@@ -147,41 +130,25 @@ internal sealed partial class ExecutorSet
     private void Configure(Node node) =>
         Change("apply the node's configuration", (executor, token) => executor.ConfigureAsync(node, token));
 
-    private async Task<string?> DescribeAsync(int index) => await CallAsync(
-        index,
-        "describe its part of the node",
-        async (executor, token) => _last[index] = await executor.DescribeAsync(token),
-        _options.RpcTimeout * DescribeTimeouts);
-
-    private void SetProblem(int index, string problem)
-    {
-        if (problem != _problems[index])
-        {
-            _problems[index] = problem;
-            OnProblemChanged(_executors[index].RuntimeName, problem);
-        }
-    }
-
     private NodeDescription DescribeAgent()
     {
         var own = new NodeDescription
         {
-            Hostname = _options.Hostname,
+            Hostname = options.Hostname,
             Engine = new EngineDescription(),
-            TlsInfo = _options.TlsInfo?.Invoke(),
-            Resources = new Resources { Generic = { _options.GenericResources } },
+            TlsInfo = options.TlsInfo?.Invoke(),
+            Resources = new Resources { Generic = { options.GenericResources } },
         };
-        foreach ((string key, string value) in _options.EngineLabels)
+        foreach ((string key, string value) in options.EngineLabels)
         {
             own.Engine.Labels[key] = value;
         }
 
         string problem = Problem();
-        int failed = Array.FindIndex(_problems, static text => text is { Length: > 0 });
-        if (problem.Length == 0 && failed >= 0)
+        if (problem.Length == 0 && Array.Find(_entries, static entry => entry.Problem is { Length: > 0 }) is { } failed)
         {
             // The scheduler then prefers other nodes. If there are none, the tasks wait here and show the reason.
-            problem = $"the executor '{_executors[failed].RuntimeName}' does not work: {_problems[failed]}";
+            problem = $"the executor '{failed.Name}' does not work: {failed.Problem}";
         }
         else if (problem.Length == 0 && _reconciling.Min is { } busy)
         {
@@ -193,60 +160,42 @@ internal sealed partial class ExecutorSet
             own.Engine.Labels[NodeProblems.Label] = problem;
         }
 
-        own.Engine.Plugins.AddRange(_executors.Select(static executor => RuntimePlugins.Describe(executor.RuntimeName)));
+        own.Engine.Plugins.AddRange(_entries.Select(static entry => RuntimePlugins.Describe(entry.Name)));
         return own;
     }
 
-    private async Task ReconcileAsync(int index, IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping)
+    private async Task ReconcileAsync(Entry entry, IReadOnlyCollection<string> knownTaskIds, CancellationToken stopping)
     {
-        _reconciling.Add(_executors[index].RuntimeName);
-        await CallAsync(
-            index,
-            "remove leftovers of old tasks",
-            (executor, _) => executor.ReconcileAsync(knownTaskIds, stopping),
-            Timeout.InfiniteTimeSpan);
-        _reconciling.Remove(_executors[index].RuntimeName);
+        _reconciling.Add(entry.Name);
+        await entry.Calls.CallAsync(
+            "remove leftovers of old tasks", (executor, _) => executor.ReconcileAsync(knownTaskIds, stopping), Timeout.InfiniteTimeSpan);
+        _reconciling.Remove(entry.Name);
         OnReconciled();
     }
 
     private void Change(string what, Func<IExecutor, CancellationToken, Task> call)
     {
-        for (int i = 0; i < _changes.Length; i++)
-        {
-            _changes[i] = EnqueueAsync(_changes[i], i, what, call);
-        }
-
-        _configured = LimitedWait.ForAllAsync([.. _changes], _options.RpcTimeout, _mailbox.Time);
-    }
-
-    private async Task EnqueueAsync(Task before, int index, string what, Func<IExecutor, CancellationToken, Task> call)
-    {
-        await before;
-        await CallAsync(index, what, call, _options.RpcTimeout);
-    }
-
-    // Returns the error text, or an empty string for success.
-    private async Task<string> CallAsync(int index, string what, Func<IExecutor, CancellationToken, Task> call, TimeSpan timeout)
-    {
-        IExecutor executor = _executors[index];
-        using var end = new CancellationTokenSource(timeout, _mailbox.Time);
-        try
-        {
-            await _executorMailboxes[index].RunAsync(() => call(executor, end.Token));
-            return "";
-        }
-        catch (Exception e)
-        {
-            // The executor's code failed. The agent and the other executors continue.
-            string reason = e is OperationCanceledException && end.IsCancellationRequested
-                ? $"no response within {timeout.TotalSeconds:0.###} s"
-                : e.Message.ReplaceLineEndings(" ");
-            LogFailed(_logger, executor.RuntimeName, what, reason);
-            return reason;
-        }
+        Array.ForEach(_entries, entry => entry.Calls.Change(what, call, options.RpcTimeout));
+        _configured = LimitedWait.ForAllAsync([.. _entries.Select(static entry => entry.Calls.Changes)], options.RpcTimeout, mailbox.Time);
     }
 
     [LoggerMessage(EventId = 104, EventName = "ExecutorFailed", Level = LogLevel.Warning,
         Message = "Executor {Executor} could not {What}: {Reason}")]
     private static partial void LogFailed(ILogger logger, string executor, string what, string reason);
+
+    private sealed class Entry(string name, PluginCalls<IExecutor> calls, TimeSpan describeTimeout)
+    {
+        public string Name => name;
+
+        public PluginCalls<IExecutor> Calls => calls;
+
+        /// <summary>Reads <see cref="Description"/>. Its value is the error text, or "" for success.</summary>
+        public LatestValue<string> Describing => field ??= new(async () => await calls.CallAsync(
+            "describe its part of the node", async (executor, token) => Description = await executor.DescribeAsync(token), describeTimeout));
+
+        public NodeDescription? Description { get; private set; }
+
+        /// <summary>The last reported value of <see cref="Describing"/>.</summary>
+        public string? Problem { get; set; }
+    }
 }
