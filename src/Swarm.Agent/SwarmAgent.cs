@@ -137,7 +137,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             options,
             new ExecRunner(options, _tasks, connector, _logger, _stopping.Token),
             new UsageReporter(options, _tasks, _mailbox, _logger),
-            new ImageRunner(options, executors, connector, imagesMailbox, _logger, _stopping.Token),
+            new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
             _mailbox,
             _logger);
         var machine = new SessionMachine(options, managers, random);
@@ -372,19 +372,13 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         public Task<bool> FollowSubscriptionsAsync(SessionConnection connection) => agent._logs.FollowAsync(connection);
 
+        // A session that ends for another reason can be opened again.
         private static SwarmErrorCode CodeOf(StatusCode status) => status switch
         {
-            StatusCode.InvalidArgument => SwarmErrorCode.InvalidArgument,
-            StatusCode.NotFound => SwarmErrorCode.NotFound,
-            StatusCode.PermissionDenied => SwarmErrorCode.PermissionDenied,
-            StatusCode.Unauthenticated => SwarmErrorCode.Unauthenticated,
-            StatusCode.ResourceExhausted => SwarmErrorCode.ResourceExhausted,
-            StatusCode.FailedPrecondition => SwarmErrorCode.FailedPrecondition,
-            StatusCode.Unimplemented => SwarmErrorCode.Unimplemented,
-            StatusCode.DeadlineExceeded => SwarmErrorCode.DeadlineExceeded,
-            StatusCode.Aborted or StatusCode.OK => SwarmErrorCode.Aborted,
-            StatusCode.Internal => SwarmErrorCode.Internal,
-            _ => SwarmErrorCode.Unavailable,
+            StatusCode.OK => SwarmErrorCode.Aborted,
+            StatusCode.Cancelled or StatusCode.Unknown or StatusCode.AlreadyExists or StatusCode.OutOfRange or > StatusCode.Unauthenticated
+                or StatusCode.DataLoss => SwarmErrorCode.Unavailable,
+            _ => RpcErrors.ToErrorCode(status),
         };
     }
 }

@@ -49,8 +49,7 @@ public sealed class SwarmAgentOptions
     public string VolumeDirectory { get; set; } = "";
 
     /// <summary>The timeout for a call to a storage plugin. The agent repeats the call.</summary>
-    /// <value>Default: 1 min.</value>
-    public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan VolumeCallTimeout = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// The maximum time that a task waits for its cluster volumes. After this time, the task fails. The time starts with the session, because
@@ -60,8 +59,7 @@ public sealed class SwarmAgentOptions
     public TimeSpan VolumeTimeout { get; set; } = TimeSpan.FromMinutes(5);
 
     /// <summary>The server name that a manager's certificate must contain.</summary>
-    /// <value>Default: <c>swarm-manager</c>.</value>
-    public string ManagerServerName { get; set; } = "swarm-manager";
+    internal const string ManagerServerName = "swarm-manager";
 
     /// <summary>The maximum random delay after the first failed session.</summary>
     /// <value>Default: 100 ms.</value>
@@ -95,8 +93,7 @@ public sealed class SwarmAgentOptions
     public int MaxExecutorThreads { get; set; } = 8;
 
     /// <summary>The maximum number of task statuses in one report.</summary>
-    /// <value>Default: 1000. Range: 1 … 10 000.</value>
-    public int MaxStatusesPerReport { get; set; } = 1000;
+    internal const int MaxStatusesPerReport = 1000;
 
     /// <summary>
     /// The maximum number of log subscriptions at the same time. For each further subscription, the agent reports that it has no lines.
@@ -133,21 +130,18 @@ public sealed class SwarmAgentOptions
     public void Validate()
     {
         Require(NodeId.Length > 0, nameof(NodeId), "must be set");
-        Require(ManagerServerName.Length > 0, nameof(ManagerServerName), "must not be empty");
         RequirePositive(InitialBackoff, nameof(InitialBackoff));
         Require(MaxBackoff >= InitialBackoff, nameof(MaxBackoff), $"must be at least {nameof(InitialBackoff)}");
         RequirePositive(RpcTimeout, nameof(RpcTimeout));
         RequirePositive(DescriptionInterval, nameof(DescriptionInterval));
         RequirePositive(RetryDelay, nameof(RetryDelay));
         RequirePositive(DrainTimeout, nameof(DrainTimeout));
-        RequirePositive(VolumeCallTimeout, nameof(VolumeCallTimeout));
         RequirePositive(VolumeTimeout, nameof(VolumeTimeout));
         Require(
             VolumePlugins is null || Path.IsPathRooted(VolumeDirectory),
             nameof(VolumeDirectory),
             $"must be an absolute path if there are {nameof(VolumePlugins)}");
         Require(MaxExecutorThreads is >= 1 and <= 256, nameof(MaxExecutorThreads), "must be 1 to 256");
-        Require(MaxStatusesPerReport is >= 1 and <= 10_000, nameof(MaxStatusesPerReport), "must be 1 to 10000");
         Require(MaxLogSubscriptions >= 1, nameof(MaxLogSubscriptions), "must be at least 1");
         Require(MaxBufferedLogLines >= 1, nameof(MaxBufferedLogLines), "must be at least 1");
         Require(MaxExecs is >= 0 and <= 10_000, nameof(MaxExecs), "must be 0 to 10000");

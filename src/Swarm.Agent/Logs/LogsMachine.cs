@@ -14,18 +14,10 @@ namespace Swarm.Agent.Logs;
 /// was sent, the last message has the flag <c>close</c>, even if no task matched. So the manager knows that this node has no more lines.
 /// Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
-internal sealed class LogsMachine
+internal sealed class LogsMachine(SwarmAgentOptions options)
 {
-    private readonly string _nodeId;
-    private readonly SwarmAgentOptions _options;
     private readonly SortedDictionary<string, Subscription> _subscriptions = new(StringComparer.Ordinal);
     private readonly List<LogsOutput> _outputs = [];
-
-    internal LogsMachine(SwarmAgentOptions options)
-    {
-        _nodeId = options.NodeId;
-        _options = options;
-    }
 
     /// <summary>The number of active subscriptions.</summary>
     internal int Count => _subscriptions.Count;
@@ -36,7 +28,6 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Subscribed(SubscriptionMessage message, IEnumerable<ApiTask> tasks)
     {
-        _outputs.Clear();
         if (message.Close)
         {
             if (_subscriptions.Remove(message.Id))
@@ -52,7 +43,7 @@ internal sealed class LogsMachine
         else
         {
             var subscription = new Subscription(message);
-            bool served = _subscriptions.Count < _options.MaxLogSubscriptions;
+            bool served = _subscriptions.Count < options.MaxLogSubscriptions;
             _subscriptions[message.Id] = subscription;
             _outputs.Add(new LogsOutput.Open(message.Id));
             foreach (ApiTask task in tasks.Where(task => served && subscription.Matches(task)))
@@ -64,7 +55,7 @@ internal sealed class LogsMachine
             SendNext(subscription);
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>Adds a new task of this node to the subscriptions that follow the logs.</summary>
@@ -72,7 +63,6 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> TaskAdded(ApiTask task)
     {
-        _outputs.Clear();
         foreach (Subscription subscription in _subscriptions.Values)
         {
             if (subscription.Follows && !subscription.Overloaded && subscription.Matches(task))
@@ -81,7 +71,7 @@ internal sealed class LogsMachine
             }
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>Removes a task that is no longer on this node.</summary>
@@ -99,7 +89,6 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> TaskRejected(string taskId)
     {
-        _outputs.Clear();
         foreach (Subscription subscription in _subscriptions.Values)
         {
             if (subscription.ActiveReaders.Remove(taskId))
@@ -108,7 +97,7 @@ internal sealed class LogsMachine
             }
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>Adds a line that a reader has read. The last chunk of a line ends with a line break, like the lines of other workers.
@@ -120,16 +109,15 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Line(string subscriptionId, ApiTask task, in TaskLogLine line, out bool isFull)
     {
-        _outputs.Clear();
         isFull = false;
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription))
         {
-            var context = new LogContext { ServiceId = task.ServiceId, NodeId = _nodeId, TaskId = task.Id };
+            var context = new LogContext { ServiceId = task.ServiceId, NodeId = options.NodeId, TaskId = task.Id };
             var at = Timestamp.FromDateTimeOffset(line.Timestamp);
             ReadOnlyMemory<byte> rest = line.Data;
             do
             {
-                int length = Math.Min(rest.Length, _options.MaxLogBytesPerMessage - 1);
+                int length = Math.Min(rest.Length, options.MaxLogBytesPerMessage - 1);
                 bool isLast = length == rest.Length;
                 byte[] data = new byte[isLast ? length + 1 : length];
                 rest.Span[..length].CopyTo(data);
@@ -150,10 +138,10 @@ internal sealed class LogsMachine
             }
             while (!rest.IsEmpty);
             SendNext(subscription);
-            isFull = subscription.IsFull = subscription.Lines.Count >= _options.MaxBufferedLogLines;
+            isFull = subscription.IsFull = subscription.Lines.Count >= options.MaxBufferedLogLines;
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>Processes the end of a reader: the output of the task ended, or reading failed.</summary>
@@ -162,13 +150,12 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> ReaderEnded(string subscriptionId, string taskId)
     {
-        _outputs.Clear();
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription) && subscription.ActiveReaders.Remove(taskId))
         {
             SendNext(subscription);
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>The message in flight was sent.</summary>
@@ -176,7 +163,6 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Sent(string subscriptionId)
     {
-        _outputs.Clear();
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription))
         {
             subscription.IsSending = false;
@@ -191,7 +177,7 @@ internal sealed class LogsMachine
             }
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>Removes a subscription after its stream failed. The manager can create a new one.</summary>
@@ -199,27 +185,32 @@ internal sealed class LogsMachine
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Failed(string subscriptionId)
     {
-        _outputs.Clear();
         if (_subscriptions.Remove(subscriptionId))
         {
             _outputs.Add(new LogsOutput.Close(subscriptionId, AtOnce: true));
         }
 
-        return [.. _outputs];
+        return TakeOutputs();
     }
 
     /// <summary>Removes all subscriptions, because the session ended.</summary>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> SessionLost()
     {
-        _outputs.Clear();
         foreach (string id in _subscriptions.Keys)
         {
             _outputs.Add(new LogsOutput.Close(id, AtOnce: true));
         }
 
         _subscriptions.Clear();
-        return [.. _outputs];
+        return TakeOutputs();
+    }
+
+    private LogsOutput[] TakeOutputs()
+    {
+        LogsOutput[] taken = [.. _outputs];
+        _outputs.Clear();
+        return taken;
     }
 
     private void Read(Subscription subscription, string taskId)
@@ -243,7 +234,7 @@ internal sealed class LogsMachine
         while (subscription.Lines.TryPeek(out LogMessage? line))
         {
             bytes += line.Data.Length + LineOverhead;
-            if (message.Messages.Count > 0 && bytes > _options.MaxLogBytesPerMessage)
+            if (message.Messages.Count > 0 && bytes > options.MaxLogBytesPerMessage)
             {
                 break;
             }
@@ -302,4 +293,23 @@ internal sealed class LogsMachine
                 || selector.ServiceIds.Contains(task.ServiceId)
                 || selector.NodeIds.Contains(task.NodeId));
     }
+}
+
+/// <summary>An action of <see cref="LogsMachine"/>. Execute the actions in the given order.</summary>
+internal abstract record LogsOutput
+{
+    /// <summary>Open the stream that sends the lines of a subscription.</summary>
+    internal sealed record Open(string SubscriptionId) : LogsOutput;
+
+    /// <summary>Read the output of a task. Then call <see cref="LogsMachine.ReaderEnded"/>.</summary>
+    internal sealed record Read(string SubscriptionId, string TaskId, LogSubscriptionOptions Options) : LogsOutput;
+
+    /// <summary>Send a message. Then call <see cref="LogsMachine.Sent"/>.</summary>
+    internal sealed record Send(string SubscriptionId, PublishLogsMessage Message) : LogsOutput;
+
+    /// <summary>The buffer has space again: continue the waiting readers of the subscription.</summary>
+    internal sealed record Resume(string SubscriptionId) : LogsOutput;
+
+    /// <summary>Stop all readers of the subscription and close its stream. If <c>AtOnce</c> is false, first complete the stream.</summary>
+    internal sealed record Close(string SubscriptionId, bool AtOnce) : LogsOutput;
 }

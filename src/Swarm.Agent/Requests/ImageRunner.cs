@@ -13,14 +13,12 @@ namespace Swarm.Agent.Requests;
 /// Loads, lists and removes images for clients. Each request has its own connection to the manager, so that large images do not delay the
 /// heartbeats of the node. Runs in its own mailbox for the same reason.
 /// </summary>
-/// <param name="options">The options of the agent.</param>
 /// <param name="executors">The executors of the node. The first one with images is used.</param>
 /// <param name="connector">Connects to managers.</param>
 /// <param name="mailbox">Copies the data of images.</param>
 /// <param name="logger">Receives errors.</param>
 /// <param name="stopping">Cancelled when the agent stops. This ends all requests.</param>
 internal sealed partial class ImageRunner(
-    SwarmAgentOptions options,
     IReadOnlyList<IExecutor> executors,
     IRpcConnector connector,
     Mailbox mailbox,

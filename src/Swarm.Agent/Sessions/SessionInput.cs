@@ -37,3 +37,22 @@ internal abstract record SessionInput
     /// <summary>A stream or call of the session ended, with or without an error.</summary>
     internal sealed record PartEnded(int Epoch, SessionPart Part, StatusCode Status, string Detail) : SessionInput;
 }
+
+/// <summary>The streams and calls of a session.</summary>
+internal enum SessionPart
+{
+    /// <summary>The session stream.</summary>
+    Session,
+
+    /// <summary>A heartbeat.</summary>
+    Heartbeat,
+
+    /// <summary>The stream of log subscriptions.</summary>
+    Subscriptions,
+
+    /// <summary>The stream of assignments.</summary>
+    Assignments,
+
+    /// <summary>A report of task statuses.</summary>
+    Report,
+}

@@ -15,11 +15,8 @@ namespace Swarm.Agent.Sessions;
 /// attempt starts after a random delay. The limit of this delay grows with each failure. Deterministic state machine without clock or I/O.
 /// Not thread-safe.
 /// </summary>
-internal sealed class SessionMachine
+internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker managers, SeededRandom random)
 {
-    private readonly SwarmAgentOptions _options;
-    private readonly ManagerPicker _managers;
-    private readonly SeededRandom _random;
     private readonly List<SessionOutput> _outputs = [];
 
     private Phase _phase = Phase.Stopped;
@@ -43,13 +40,6 @@ internal sealed class SessionMachine
     private IReadOnlyList<WeightedPeer> _peers = [];
     private IReadOnlyList<EncryptionKey> _keys = [];
     private ByteString _rootCa = ByteString.Empty;
-
-    internal SessionMachine(SwarmAgentOptions options, ManagerPicker managers, SeededRandom random)
-    {
-        _options = options;
-        _managers = managers;
-        _random = random;
-    }
 
     private enum Phase
     {
@@ -129,12 +119,12 @@ internal sealed class SessionMachine
         {
             SessionPart part = SessionPart.Session;
             string what = _phase == Phase.Describing ? "an executor did not describe its part of the node" : "the manager did not respond";
-            FailAttempt(part, StatusCode.DeadlineExceeded, $"{what} within {_options.RpcTimeout.TotalSeconds:0.###} s", now);
+            FailAttempt(part, StatusCode.DeadlineExceeded, $"{what} within {options.RpcTimeout.TotalSeconds:0.###} s", now);
         }
 
         if (_heartbeatDeadline <= now)
         {
-            string reason = $"the manager did not respond to a heartbeat within {_options.RpcTimeout.TotalSeconds:0.###} s";
+            string reason = $"the manager did not respond to a heartbeat within {options.RpcTimeout.TotalSeconds:0.###} s";
             FailAttempt(SessionPart.Heartbeat, StatusCode.DeadlineExceeded, reason, now);
         }
 
@@ -145,7 +135,7 @@ internal sealed class SessionMachine
 
         if (_describeAt <= now)
         {
-            _describeAt = now + _options.DescriptionInterval;
+            _describeAt = now + options.DescriptionInterval;
             _outputs.Add(new SessionOutput.ReadDescription());
         }
     }
@@ -153,7 +143,7 @@ internal sealed class SessionMachine
     private void Describe(DateTimeOffset now)
     {
         _phase = Phase.Describing;
-        _responseDeadline = now + _options.RpcTimeout;
+        _responseDeadline = now + options.RpcTimeout;
         _outputs.Add(new SessionOutput.ReadDescription());
     }
 
@@ -177,7 +167,7 @@ internal sealed class SessionMachine
         ClearTimers();
         _reopen = false;
         _epoch++;
-        if (_managers.Pick() is not { } manager)
+        if (managers.Pick() is not { } manager)
         {
             _phase = Phase.Opening;
             _manager = null;
@@ -188,7 +178,7 @@ internal sealed class SessionMachine
         _phase = Phase.Opening;
         _lastDescription = description;
         _manager = manager;
-        _responseDeadline = now + _options.RpcTimeout;
+        _responseDeadline = now + options.RpcTimeout;
         _outputs.Add(new SessionOutput.Open(_epoch, manager.Address, _sessionId, description));
     }
 
@@ -202,7 +192,7 @@ internal sealed class SessionMachine
             _responseDeadline = null;
             _sessionId = message.SessionId;
             ManagerPeer manager = _manager!.Value;
-            _managers.ObserveSuccess(manager);
+            managers.ObserveSuccess(manager);
             _outputs.Add(new SessionOutput.Opened(_epoch, _sessionId, manager.Address));
         }
 
@@ -214,7 +204,7 @@ internal sealed class SessionMachine
             _outputs.Add(new SessionOutput.OpenAssignments(_epoch, _sessionId));
 
             // Now the agent knows what the managers stored. It can complete the description with it.
-            _describeAt = _lastDescription is null ? now : now + _options.DescriptionInterval;
+            _describeAt = _lastDescription is null ? now : now + options.DescriptionInterval;
         }
     }
 
@@ -268,7 +258,7 @@ internal sealed class SessionMachine
     {
         if (_phase is Phase.Opening or Phase.Open && _manager is { } manager)
         {
-            _managers.ObserveFailure(manager);
+            managers.ObserveFailure(manager);
             reason = reason.Contains(manager.Address, StringComparison.Ordinal) ? reason : $"manager {manager.Address}: {reason}";
         }
 
@@ -276,10 +266,10 @@ internal sealed class SessionMachine
         ClearTimers();
 
         // A manager can accept each session, and end it immediately.
-        _backoff = now - _openSince >= _options.MaxBackoff ? TimeSpan.Zero : _backoff;
+        _backoff = now - _openSince >= options.MaxBackoff ? TimeSpan.Zero : _backoff;
         _openSince = null;
-        _backoff = _backoff == TimeSpan.Zero ? _options.InitialBackoff : Min(_options.InitialBackoff + (2 * _backoff), _options.MaxBackoff);
-        TimeSpan wait = _random.NextTimeSpan(TimeSpan.Zero, _backoff);
+        _backoff = _backoff == TimeSpan.Zero ? options.InitialBackoff : Min(options.InitialBackoff + (2 * _backoff), options.MaxBackoff);
+        TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);
         _phase = Phase.Waiting;
         _retryAt = now + wait;
         _outputs.Add(new SessionOutput.Lost(part, status, reason, wait));
@@ -296,7 +286,7 @@ internal sealed class SessionMachine
     private void SendHeartbeat(DateTimeOffset now)
     {
         _heartbeatAt = null;
-        _heartbeatDeadline = now + _options.RpcTimeout;
+        _heartbeatDeadline = now + options.RpcTimeout;
         _outputs.Add(new SessionOutput.SendHeartbeat(_epoch, _sessionId));
     }
 

@@ -181,7 +181,7 @@ internal sealed partial class SessionRunner
     {
         try
         {
-            _connection = SessionConnection.Open(open.Epoch, _connector.Connect(open.Manager, _options.ManagerServerName), Step);
+            _connection = new SessionConnection(open.Epoch, _connector.Connect(open.Manager, _options.ManagerServerName), Step);
         }
         catch (SwarmException e)
         {
@@ -289,4 +289,31 @@ internal sealed partial class SessionRunner
         EventId = 116, EventName = "NotAnnounced", Level = LogLevel.Information,
         Message = "Cannot announce to the manager that this node stops: {Reason}")]
     private static partial void LogNotAnnounced(ILogger logger, string reason);
+}
+
+/// <summary>The callbacks that a <see cref="SessionRunner"/> uses.</summary>
+internal interface ISessionEvents
+{
+    /// <summary>Gets the description of the node. Null if a part of the node has not described itself yet. Does not throw.</summary>
+    Task<NodeDescription?> DescribeAsync();
+
+    /// <summary>The session was opened.</summary>
+    void OnOpened(SessionConnection connection, string manager);
+
+    /// <summary>The connection is about to close, because it failed or because a new one replaces it.</summary>
+    void OnClosed();
+
+    /// <summary>The session failed, or could not be opened.</summary>
+    void OnLost(StatusCode status, string reason);
+
+    /// <summary>The manager sent a changed node, manager list, root certificate or key.</summary>
+    void OnChanged(SessionOutput output);
+
+    /// <summary>Reads the stream of assignments until it ends.</summary>
+    /// <returns>False if the end of the stream also ends the session.</returns>
+    Task<bool> FollowAssignmentsAsync(SessionConnection connection);
+
+    /// <summary>Reads the stream of log subscriptions until it ends.</summary>
+    /// <returns>False if the end of the stream also ends the session.</returns>
+    Task<bool> FollowSubscriptionsAsync(SessionConnection connection);
 }

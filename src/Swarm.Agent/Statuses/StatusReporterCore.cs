@@ -8,12 +8,11 @@ namespace Swarm.Agent.Statuses;
 /// Decides which task statuses to report. Reports the latest status of each task once per session, and again after each change. Only one
 /// batch is in flight. Later changes wait for the next batch. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
-internal sealed class StatusReporterCore
+internal sealed class StatusReporterCore(int maxBatch)
 {
     // The maximum size of a batch. It is far below the maximum size of a message.
     private const int MaxBatchBytes = 1024 * 1024;
 
-    private readonly int _maxBatch;
     private readonly SortedDictionary<string, TaskStatus> _latest = new(StringComparer.Ordinal);
 
     // The pending tasks in the order of their changes. The second map finds the position of a task in the queue.
@@ -23,13 +22,6 @@ internal sealed class StatusReporterCore
     private int _singleBatchesLeft;
     private long _next;
     private bool _open;
-
-    /// <summary>Creates a reporter.</summary>
-    /// <param name="maxBatch">The maximum number of statuses in a batch.</param>
-    internal StatusReporterCore(int maxBatch) => _maxBatch = maxBatch;
-
-    /// <summary>The number of tasks whose latest status was not yet reported in this session.</summary>
-    internal int PendingCount => _queue.Count;
 
     /// <summary>True if the manager has acknowledged all statuses in this session.</summary>
     internal bool IsAllReported => _open && _queue.Count == 0 && _inFlight is null;
@@ -79,7 +71,7 @@ internal sealed class StatusReporterCore
             return null;
         }
 
-        int max = _singleBatchesLeft > 0 ? 1 : _maxBatch;
+        int max = _singleBatchesLeft > 0 ? 1 : maxBatch;
         int bytes = 0;
         var batch = new List<(string TaskId, TaskStatus Status)>();
         while (batch.Count < max && _queue.Count > 0)
