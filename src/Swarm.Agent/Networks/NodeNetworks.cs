@@ -73,7 +73,7 @@ public sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
     public IReadOnlyList<string> GetFailures() => _machine?.GetFailures() ?? [_support.Problem];
 
     /// <inheritdoc/>
-    public IAttachableNetworks? Attachable => _machine?.Attachable;
+    public IAttachableNetworks? Attachable => _machine?.Containers.Attachable;
 
     /// <inheritdoc/>
     public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
@@ -140,7 +140,7 @@ public sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
     public async Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed)
     {
         ArgumentNullException.ThrowIfNull(manager);
-        _machine?.SetManager(manager);
+        _machine?.Containers.Manager.Set(manager);
         try
         {
             await _follower.RunAsync(manager, sessionId, UpdateAsync, closed);
@@ -153,11 +153,11 @@ public sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
 
     /// <inheritdoc/>
     public async Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
-        HasNetworks(task) ? await GetConnections(task).CreateNamespaceAsync(task, cancellationToken) : null;
+        HasNetworks(task) ? await GetMachine(task).Tasks.CreateNamespaceAsync(task, cancellationToken) : null;
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
-        HasNetworks(task) ? await GetConnections(task).GetContainerNetworksAsync(task, cancellationToken) : [];
+        HasNetworks(task) ? await GetMachine(task).Containers.GetNetworksAsync(task, cancellationToken) : [];
 
     /// <inheritdoc/>
     public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) =>
@@ -191,7 +191,7 @@ public sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         return LocalTask.Create(task, "") is not null;
     }
 
-    private TaskConnections GetConnections(ApiTask task)
+    private MachineNetworks GetMachine(ApiTask task)
     {
         if (_machine is null)
         {
@@ -199,7 +199,7 @@ public sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
             throw new TaskControllerException($"this node cannot connect tasks to the network {name}: {_support.Problem}");
         }
 
-        return _machine.Tasks;
+        return _machine;
     }
 
     // A node that cannot connect tasks also acknowledges the changes. Otherwise the managers would wait for it when a task stops.

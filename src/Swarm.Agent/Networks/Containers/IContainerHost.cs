@@ -8,9 +8,6 @@ namespace Swarm.Networking.Agent.Containers;
 /// <summary>The networks of the node, for the part that connects containers. Thread-safe.</summary>
 internal interface IContainerHost
 {
-    /// <summary>The id of the node. Empty until the node has connected to a manager for the first time since its start.</summary>
-    string NodeId { get; }
-
     /// <summary>The networks that the node knows now, ordered by id. Do not change them.</summary>
     IReadOnlyList<NodeNetwork> Networks { get; }
 

@@ -14,10 +14,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
     public event EventHandler? Changed;
 
     /// <inheritdoc/>
-    public IAttachableNetworks Attachable => this;
-
-    /// <inheritdoc/>
-    string IAttachableNetworks.Driver => _server is null ? "" : _name;
+    public string Driver => _phase is Phase.Listening ? _name : "";
 
     /// <inheritdoc/>
     public IReadOnlyList<ContainerNetwork>? Networks => Volatile.Read(ref _attachable);
@@ -30,7 +27,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         {
             lock (_lock)
             {
-                return _driver is null ? [] : [.. _driver.State.Endpoints.Where(static e => e.Value.Sandbox is not null).Select(static e => e.Key)];
+                return [.. _driver.State.Endpoints.Where(static e => e.Value.Sandbox is not null).Select(static e => e.Key)];
             }
         }
     }
@@ -45,7 +42,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
             {
                 return
                 [
-                    .. (_driver?.State.Endpoints ?? []).Where(e => e.Value.Sandbox is not null && links.Contains(e.Value.ToContainer(e.Key).Link))
+                    .. _driver.State.Endpoints.Where(e => e.Value.Sandbox is not null && links.Contains(e.Value.ToContainer(e.Key).Link))
                         .Select(static e => e.Key),
                 ];
             }
@@ -60,7 +57,7 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
             lock (_lock)
             {
                 var attachments = new SortedDictionary<string, string>(StringComparer.Ordinal);
-                foreach ((string id, DriverEndpoint endpoint) in _driver?.State.Endpoints ?? [])
+                foreach ((string id, DriverEndpoint endpoint) in _driver.State.Endpoints)
                 {
                     if (endpoint is { IsAttachment: true, Sandbox: not null })
                     {
@@ -87,12 +84,12 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         {
             foreach (string id in endpointIds)
             {
-                if (Driver.State.Endpoints.GetValueOrDefault(id) is { IsAttachment: true } endpoint)
+                if (_driver.State.Endpoints.GetValueOrDefault(id) is { IsAttachment: true } endpoint)
                 {
                     attachments.Add(endpoint.TaskId);
                 }
 
-                Driver.RemoveEndpoint(id);
+                _driver.RemoveEndpoint(id);
             }
 
             Save();
@@ -117,12 +114,12 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
     // The plugin is notified only after the node knows its networks. Without a working plugin, the engine cannot create them.
     private void UpdateAttachable()
     {
-        if (_host is not { } host || _mapping is not { } mapping || _problem.Length > 0)
+        if (_host is not { } host || _phase is not Phase.Listening)
         {
             return;
         }
 
-        ContainerNetwork[] networks = [.. host.Networks.Where(static n => EngineNetworkMapping.IsAttachable(n.Network)).Select(n => mapping.Create(n, []))];
+        ContainerNetwork[] networks = [.. host.Networks.Where(static n => EngineNetworkMapping.IsAttachable(n.Network)).Select(n => EngineNetworkMapping.Create(_name, n, []))];
 
         // Definitions of networks never change.
         string ids = string.Join(' ', networks.Select(static n => n.Id));

@@ -18,7 +18,7 @@ namespace Swarm.Networking.Agent.Docker;
 /// <param name="options">The options of the node.</param>
 /// <param name="logger">Receives errors.</param>
 /// <param name="time">The clock.</param>
-internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger logger, TimeProvider time) : IContainerPlugin
+internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger logger, TimeProvider time) : IAsyncDisposable
 {
     private readonly Lock _lock = new();
 
@@ -26,26 +26,25 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     private readonly string _name = ContainerNetwork.DriverPrefix + options.Owner;
     private readonly DriverStateFile _file = new(Path.Combine(options.StateDirectory, "docker-networks.json"), logger);
     private readonly SandboxWatch _sandboxes = new(time);
-    private IContainerHost? _host;
-    private DockerNetworkDriver? _driver;
-    private EngineNetworkMapping? _mapping;
-    private Attachments? _attachments;
-    private PluginServer? _server;
+    private DockerNetworkDriver _driver = new(ContainerNetwork.DriverPrefix + options.Owner, new DriverState());
+    private volatile Phase _phase = new Phase.Starting();
     private int _savedChanges;
     private bool _isDescribed;
 
-    // The reason why the plugin does not work.
-    private string _problem = "the networks of the node have not started yet";
+    // Null before the start. The engine can call the plugin only after they are set.
+    private IContainerHost? _host;
+    private AttachmentAddresses? _attachments;
 
-    private DockerNetworkDriver Driver => _driver ?? throw new TaskControllerException(TaskControllerErrorKind.Temporary, _problem);
-
-    /// <inheritdoc/>
+    /// <summary>
+    /// Starts the plugin. Call it once, before the node changes the kernel for the first time. Until then, the links of running containers stay
+    /// as they are.
+    /// </summary>
+    /// <returns>The endpoints that existed when the program stopped. All other endpoints are removed from the kernel.</returns>
     public async Task<IReadOnlyList<ContainerEndpoint>> StartAsync(IContainerHost host, CancellationToken cancellationToken)
     {
         DriverState state = _file.Load();
-        _mapping = new EngineNetworkMapping(_name);
         _driver = new DockerNetworkDriver(_name, state);
-        _attachments = new Attachments(host, GetUsedAttachments, options.MaxNetworkWait, time, logger);
+        _attachments = new AttachmentAddresses(host, GetUsedAttachments, options.MaxNetworkWait, time, logger);
         _host = host;
         string socket = Path.Combine(options.DockerPluginDirectory, _name + ".sock");
         PluginFolder.RemoveUnused(options.DockerPluginDirectory, time.GetUtcNow() - TimeSpan.FromMinutes(1));
@@ -59,16 +58,18 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         bool isUsed = PluginFolder.HasListener(socket);
         try
         {
-            _server = isUsed ? throw new IOException("another node uses it") : await PluginServer.StartAsync(socket, HandleAsync, cancellationToken);
-            _problem = "";
+            _phase = isUsed
+                ? throw new IOException("another node uses it")
+                : new Phase.Listening(await PluginServer.StartAsync(socket, HandleAsync, cancellationToken));
             DockerPluginLog.PluginStarted(logger, socket);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or SocketException)
         {
-            _problem = $"containers cannot join the networks of the cluster, because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
+            string reason = $"containers cannot join the networks of the cluster, because this node cannot create {socket}: {e.Message.TrimEnd('.')}. "
                 + (isUsed ? "Use another path for the state directory."
                     : "Run the node as root, and set the folder in which the Docker Engine searches for plugins.");
-            DockerPluginLog.PluginNotStarted(logger, _problem);
+            _phase = new Phase.Failed(reason);
+            DockerPluginLog.PluginNotStarted(logger, reason);
         }
 
         if (host.Networks.Count > 0)
@@ -79,36 +80,34 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         return [.. state.Endpoints.Where(static e => e.Value.Sandbox is not null).Select(e => AddNamespace(e.Value.ToContainer(e.Key), e.Value.Sandbox!))];
     }
 
-    /// <inheritdoc/>
-    /// <remarks>The driver only works on this node, so the managers do not need it.</remarks>
-    public IReadOnlyList<PluginDescription> GetPlugins() => [];
-
-    /// <inheritdoc/>
+    /// <summary>Gets the networks that the container of a task must join.</summary>
     public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ApiTask task, CancellationToken cancellationToken)
     {
         List<ContainerNetwork> networks = [];
         foreach (Api.Objects.NetworkAttachment attachment in task.Networks.Where(static n => n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false))
         {
-            if (_problem.Length > 0)
+            if (_phase is not Phase.Listening)
             {
-                throw new TaskControllerException(_driver is null ? TaskControllerErrorKind.Temporary : TaskControllerErrorKind.Fatal, _problem);
+                throw _phase is Phase.Failed failed
+                    ? new TaskControllerException(TaskControllerErrorKind.Fatal, failed.Reason)
+                    : new TaskControllerException(TaskControllerErrorKind.Temporary, "the networks of the node have not started yet");
             }
 
             NodeNetwork network = await _host!.GetNetworkAsync(attachment.Network.Id, cancellationToken);
             IPAddress[] addresses = [.. attachment.Addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
             lock (_lock)
             {
-                Array.ForEach(addresses, a => Driver.Hold(attachment.Network.Id, a, new AddressHolder(task.Id, IsAttachment: false)));
+                Array.ForEach(addresses, a => _driver.Hold(attachment.Network.Id, a, new AddressHolder(task.Id, IsAttachment: false)));
             }
 
             var endpoint = new SortedDictionary<string, string>(StringComparer.Ordinal) { [DockerNetworkDriver.TaskOption] = task.Id };
-            networks.Add(_mapping!.Create(network, addresses) with { EndpointOptions = endpoint });
+            networks.Add(EngineNetworkMapping.Create(_name, network, addresses) with { EndpointOptions = endpoint });
         }
 
         return networks;
     }
 
-    /// <inheritdoc/>
+    /// <summary>Removes the endpoints of a task after its container has ended.</summary>
     public async Task ReleaseAsync(string taskId, CancellationToken cancellationToken)
     {
         if (_host is not { } host)
@@ -119,7 +118,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         IReadOnlyList<string> endpoints;
         lock (_lock)
         {
-            endpoints = Driver.Release(taskId);
+            endpoints = _driver.Release(taskId);
             Save();
         }
 
@@ -129,7 +128,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Notifies the plugin that networks or tasks of the node changed. Returns immediately. Calls must not overlap.</summary>
     public void OnChanged()
     {
         _attachments?.OnChanged();
@@ -145,9 +144,9 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
             await _attachments.DisposeAsync();
         }
 
-        if (_server is not null)
+        if (_phase is Phase.Listening listening)
         {
-            await _server.DisposeAsync();
+            await listening.Server.DisposeAsync();
         }
 
         await _sandboxes.DisposeAsync();
@@ -162,8 +161,8 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         IReadOnlyList<IPAddress> dns = request.SandboxKey is not { } sandbox || SandboxWatch.IsNamespace(sandbox) ? [] : EngineDns.Read();
         lock (_lock)
         {
-            Driver.EngineDnsServers = dns;
-            step = Driver.Handle(method, request, tasks);
+            _driver.EngineDnsServers = dns;
+            step = _driver.Handle(method, request, tasks);
             Save();
         }
 
@@ -247,7 +246,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         lock (_lock)
         {
             Array.ForEach(
-                addresses, a => Driver.Hold(attach.NetworkId, a, new AddressHolder(task.Id, IsAttachment: true, IsFree: !a.Equals(first))));
+                addresses, a => _driver.Hold(attach.NetworkId, a, new AddressHolder(task.Id, IsAttachment: true, IsFree: !a.Equals(first))));
         }
 
         return DockerNetworkDriver.Format(first, attach.Pool);
@@ -265,7 +264,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         lock (_lock)
         {
             return new HashSet<string>(
-                Driver.State.Endpoints.Values.Where(static e => e.IsAttachment).Select(static e => e.TaskId), StringComparer.Ordinal);
+                _driver.State.Endpoints.Values.Where(static e => e.IsAttachment).Select(static e => e.TaskId), StringComparer.Ordinal);
         }
     }
 
@@ -273,7 +272,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     {
         lock (_lock)
         {
-            return Driver.State.Endpoints.ContainsKey(endpointId);
+            return _driver.State.Endpoints.ContainsKey(endpointId);
         }
     }
 
@@ -289,7 +288,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     // Call this method in the lock. Without networks in the engine, the engine never calls the plugin.
     private void DescribeAbsence()
     {
-        bool isNeeded = Driver.State.Networks.Count > 0;
+        bool isNeeded = _driver.State.Networks.Count > 0;
         if (isNeeded == _isDescribed)
         {
             return;
@@ -317,11 +316,21 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     // Call this method in the lock.
     private void Save()
     {
-        if (Driver.Changes != _savedChanges)
+        if (_driver.Changes != _savedChanges)
         {
-            _file.Save(Driver.State);
-            _savedChanges = Driver.Changes;
+            _file.Save(_driver.State);
+            _savedChanges = _driver.Changes;
             DescribeAbsence();
         }
+    }
+
+    private abstract record Phase
+    {
+        public sealed record Starting : Phase;
+
+        public sealed record Listening(PluginServer Server) : Phase;
+
+        /// <summary>The socket could not be created. The plugin still removes the endpoints of an earlier run.</summary>
+        public sealed record Failed(string Reason) : Phase;
     }
 }

@@ -9,8 +9,7 @@ using Swarm.Runtime;
 namespace Swarm.Networking.Agent.Docker;
 
 /// <summary>Converts networks of the cluster to networks of the engine. Pure functions.</summary>
-/// <param name="driver">The name of the plugin in the engine.</param>
-internal sealed class EngineNetworkMapping(string driver)
+internal static class EngineNetworkMapping
 {
     /// <summary>
     /// Gets whether users can join a network with their own containers. Older engines request an IPv4 address for each container, so the
@@ -32,9 +31,7 @@ internal sealed class EngineNetworkMapping(string driver)
         ? [.. network.BalancerAddresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()] : [];
 
     /// <summary>Creates the settings for the engine. They are the same for all containers, except addresses and DNS servers.</summary>
-    /// <param name="network">The network of the node.</param>
-    /// <param name="addresses">The addresses of the task in the network. Empty if users create the containers.</param>
-    public ContainerNetwork Create(NodeNetwork network, IReadOnlyList<IPAddress> addresses)
+    public static ContainerNetwork Create(string driver, NodeNetwork network, IReadOnlyList<IPAddress> addresses)
     {
         Network definition = network.Network;
         string name = definition.Spec?.Annotations?.Name is { Length: > 0 } given ? given : definition.Id;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
@@ -163,4 +164,16 @@ internal static class DockerTables
     // Docker Engines use 64 hexadecimal digits.
     private static string CreateKey(string member, string networkId, string id) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{member}/{networkId}/{id}")));
+}
+
+/// <summary>Parses addresses with a prefix length, for example <c>10.0.1.4/24</c>.</summary>
+internal static class IPNetworkAddress
+{
+    public static bool TryParse(string text, [NotNullWhen(true)] out IPAddress? address, out int prefixLength)
+    {
+        (address, prefixLength) = (null, 0);
+        string[] parts = text.Split('/');
+        return parts.Length == 2 && IPAddress.TryParse(parts[0], out address)
+            && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out prefixLength);
+    }
 }

@@ -10,8 +10,12 @@ using Swarm.Networking.Gossip;
 
 namespace Swarm.Networking.Agent.Gossip;
 
-/// <summary>Takes part in the gossip protocol of Docker Engines, as soon as the keys and the content of the networks are known.</summary>
-internal sealed class ForeignEndpoints : IForeignEndpoints
+/// <summary>
+/// Connects the networks of the node with Docker Engines: the engines learn the tasks of this node, and this node learns the containers of the
+/// engines. Thread-safe.
+/// </summary>
+/// <remarks>The containers have the same form as the tasks that managers send, so the node can use them in the same way.</remarks>
+internal sealed class ForeignEndpoints : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(1);
@@ -55,7 +59,7 @@ internal sealed class ForeignEndpoints : IForeignEndpoints
     /// <param name="loggers">Creates the logger.</param>
     /// <returns>The exchange. Null if the node does not take part.</returns>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
-    public static IForeignEndpoints? Create(
+    public static ForeignEndpoints? Create(
         DockerGossipOptions options, string directory, Action changed, IMailboxFactory mailboxes, ILoggerFactory loggers)
     {
         options.Validate();
@@ -64,7 +68,8 @@ internal sealed class ForeignEndpoints : IForeignEndpoints
             : null;
     }
 
-    /// <inheritdoc/>
+    /// <summary>Sets the network keys. The exchange starts with the first keys.</summary>
+    /// <param name="keys">All keys of the cluster, of all subsystems.</param>
     public void SetKeys(IReadOnlyList<EncryptionKey> keys) => Post(e =>
     {
         // The second oldest key encrypts. So all members have a new key before the first member uses it.
@@ -87,7 +92,8 @@ internal sealed class ForeignEndpoints : IForeignEndpoints
         e.Update();
     });
 
-    /// <inheritdoc/>
+    /// <summary>Sets the addresses of the managers. They introduce this node to Docker Engines.</summary>
+    /// <param name="addresses">The addresses, as HOST:PORT. Host names are ignored.</param>
     public void SetManagers(IReadOnlyList<string> addresses) => Post(e =>
     {
         e._managers =
@@ -98,7 +104,11 @@ internal sealed class ForeignEndpoints : IForeignEndpoints
         e._transport?.Machine.SetEntryPoints(e._managers);
     });
 
-    /// <inheritdoc/>
+    /// <summary>
+    /// Reads the tasks of this node and everything that describes them. The first content must contain the complete state, because Docker
+    /// Engines keep the endpoints of a node while its program restarts. Call it after each change. Calls in quick succession share one read.
+    /// </summary>
+    /// <param name="getContent">Gets the latest content. Null while it is not known. Can be called on any thread.</param>
     public void ReadContent(Func<LocalContent?> getContent)
     {
         // The content can be large. If many tasks stop at the same time, it must not be copied for each of them.
@@ -115,10 +125,11 @@ internal sealed class ForeignEndpoints : IForeignEndpoints
         }
     }
 
-    /// <inheritdoc/>
+    /// <summary>Gets the hosts and containers of Docker Engines, in the networks of the last <see cref="ReadContent"/>.</summary>
+    /// <returns>Items of the kinds <see cref="NetworkHost"/> and <see cref="NetworkTask"/>, without duplicates.</returns>
     public IReadOnlyList<NetworkChange> GetItems() => _items;
 
-    /// <inheritdoc/>
+    /// <summary>Leaves the group and forgets everything, because the node has left its cluster. Starts again with the next keys and content.</summary>
     public void Clear()
     {
         // The next content must be read after this step.

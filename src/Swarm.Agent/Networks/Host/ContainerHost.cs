@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Networking.Agent.Containers;
+using Swarm.Networking.Agent.Docker;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -21,16 +21,14 @@ namespace Swarm.Networking.Agent.Host;
 /// <param name="plugin">The part for containers. Null if the node connects no containers.</param>
 /// <param name="logger">Receives errors.</param>
 internal sealed class ContainerHost(
-    NodeNetworksOptions options, NodeState state, KernelWorker worker, Func<IReadOnlySet<string>> getLinks, IContainerPlugin? plugin, ILogger logger)
+    NodeNetworksOptions options, NodeState state, KernelWorker worker, Func<IReadOnlySet<string>> getLinks, DockerPlugin? plugin, ILogger logger)
     : IContainerHost, IAsyncDisposable
 {
-    private readonly ManagerConnection _manager = new();
-    private volatile string _problem = plugin is null ? "the option NodeNetworksOptions.HasDockerPlugin is false" : "";
+    // The reason why the start of the plugin threw. Null if it did not.
+    private volatile string? _startError;
 
-    public string NodeId => state.NodeId;
-
-    /// <summary>Whether the node has a session with a manager.</summary>
-    public bool HasManager => _manager.Current is not null;
+    /// <summary>The manager of the current session.</summary>
+    public ManagerConnection Manager { get; } = new();
 
     public IReadOnlyList<NodeNetwork> Networks => state.Networks;
 
@@ -39,13 +37,9 @@ internal sealed class ContainerHost(
     public IReadOnlySet<string> GetLinks() => getLinks();
 
     /// <summary>The networks that users can join with their own containers. Null if the node connects no containers.</summary>
-    public IAttachableNetworks? Attachable => plugin?.Attachable;
+    public IAttachableNetworks? Attachable => plugin;
 
-    /// <summary>Sets the manager of the current session.</summary>
-    public void SetManager(CallInvoker manager) => _manager.Set(manager);
-
-    /// <summary>Removes the manager after its session has ended, if there is no new session yet.</summary>
-    public void RemoveManager(CallInvoker manager) => _manager.Remove(manager);
+    private DockerPlugin? WorkingPlugin => _startError is null ? plugin : null;
 
     /// <summary>Starts the part for containers.</summary>
     /// <returns>The endpoints of an earlier run.</returns>
@@ -62,34 +56,26 @@ internal sealed class ContainerHost(
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            _problem = e.Message.ReplaceLineEndings(" ");
-            NetworksLog.NoContainers(logger, _problem);
+            _startError = e.Message.ReplaceLineEndings(" ");
+            NetworksLog.NoContainers(logger, _startError);
             return [];
         }
     }
 
-    public IReadOnlyList<PluginDescription> GetPlugins() => _problem.Length == 0 ? plugin!.GetPlugins() : [];
-
     /// <summary>Notifies the part for containers of new content.</summary>
-    public void OnChanged()
-    {
-        if (_problem.Length == 0)
-        {
-            plugin!.OnChanged();
-        }
-    }
+    public void OnChanged() => WorkingPlugin?.OnChanged();
 
     /// <summary>Gets the networks that a container must join.</summary>
     /// <exception cref="TaskControllerException">The node cannot connect containers, or does not know a network yet.</exception>
-    public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ApiTask task, CancellationToken cancellationToken) => _problem.Length == 0
-        ? plugin!.GetNetworksAsync(task, cancellationToken)
-        : throw new TaskControllerException($"this node cannot connect containers to networks of the cluster: {_problem}");
+    public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ApiTask task, CancellationToken cancellationToken) =>
+        WorkingPlugin?.GetNetworksAsync(task, cancellationToken) ?? throw new TaskControllerException(
+            $"this node cannot connect containers to networks of the cluster: {_startError ?? "the option NodeNetworksOptions.HasDockerPlugin is false"}");
 
     /// <summary>Removes the endpoints of a task.</summary>
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken) =>
-        _problem.Length == 0 ? plugin!.ReleaseAsync(taskId, cancellationToken) : Task.CompletedTask;
+        WorkingPlugin?.ReleaseAsync(taskId, cancellationToken) ?? Task.CompletedTask;
 
-    public Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default) => _manager.GetAsync(cancellationToken);
+    public Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default) => Manager.GetAsync(cancellationToken);
 
     public async Task<NodeNetwork> GetNetworkAsync(string networkId, CancellationToken cancellationToken = default)
     {

@@ -42,9 +42,6 @@ internal sealed class KernelWorker : IAsyncDisposable
     /// <summary>Removes the networks of former nodes, and returns their owners. Called before the first network of this node is created.</summary>
     public Func<IReadOnlyList<string>> ClearFormer { get; init; } = static () => [];
 
-    /// <summary>The published ports that do not work on this machine now.</summary>
-    public IReadOnlyList<UnpublishedPort> UnpublishedPorts => _networking.UnpublishedPorts;
-
     /// <summary>The errors of the last call, in alphabetical order. Empty if the kernel has the desired state.</summary>
     public IReadOnlyList<string> Failures
     {

@@ -7,11 +7,10 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Networking.Agent.Containers;
+using Swarm.Networking.Agent.Docker;
 using Swarm.Networking.Agent.Gossip;
 using Swarm.Networking.Agent.Mapping;
 using Swarm.Networking.Overlays;
-using Swarm.Runtime;
 
 namespace Swarm.Networking.Agent.Host;
 
@@ -20,10 +19,10 @@ internal sealed class MachineNetworks : IAsyncDisposable
 {
     private readonly NodeNetworksOptions _options;
     private readonly TimeProvider _time;
+    private readonly HostNetworking _networking;
     private readonly NodeState _state;
     private readonly NodeRecords _records;
     private readonly KernelWorker _worker;
-    private readonly ContainerHost _containers;
     private readonly IForeignEndpoints? _engines;
     private readonly SemaphoreSlim _reconciling = new(1);
     private readonly CancellationTokenSource _stop = new();
@@ -40,18 +39,19 @@ internal sealed class MachineNetworks : IAsyncDisposable
         NodeNetworksOptions options, HostSupport support, NetworkFollower follower, ILoggerFactory loggers, TimeProvider time, ILogger logger)
     {
         (_options, _time, _state) = (options, time, new NodeState(options, time));
-        HostNetworking networking = support.Networking!;
+        _networking = support.Networking!;
         var namespaces = new TaskNamespaces(options.Owner);
         _records = new NodeRecords(options, _state, namespaces, logger);
-        _worker = new KernelWorker(networking, _state.CreateDesired, options.RepairInterval, time, logger)
+        _worker = new KernelWorker(_networking, _state.CreateDesired, options.RepairInterval, time, logger)
         {
-            OnApplied = () => Ports.Report(networking.UnpublishedPorts),
+            OnApplied = () => Ports.Report(_networking.UnpublishedPorts),
             ClearFormer = support.Former!.Clear,
         };
-        _containers = new ContainerHost(options, _state, _worker, _records.GetLinks, ContainerPlugins.Create(options, loggers), logger);
+        DockerPlugin? plugin = options.HasDockerPlugin ? new(options, loggers.CreateLogger<DockerPlugin>(), TimeProvider.System) : null;
+        Containers = new ContainerHost(options, _state, _worker, _records.GetLinks, plugin, logger);
         _engines = ForeignEndpoints.Create(
             options.DockerGossip, options.StateDirectory, OnEnginesChanged, new ThreadPoolMailboxFactory(time), loggers);
-        Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, _containers, time, logger)
+        Tasks = new TaskConnections(options, _state, namespaces, _records, _worker, Containers, time, logger)
         {
             OnStopping = () =>
             {
@@ -72,8 +72,8 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <summary>The ids of the tasks that this node stops now.</summary>
     public IReadOnlyCollection<string> StoppingTasks => _state.StoppingTasks;
 
-    /// <summary>The networks that users can join with their own containers. Null if the node connects no containers.</summary>
-    public IAttachableNetworks? Attachable => _containers.Attachable;
+    /// <summary>Connects containers.</summary>
+    public ContainerHost Containers { get; }
 
     /// <summary>Gets what does not work now, one line for each error.</summary>
     public IReadOnlyList<string> GetFailures() => [.. _worker.Failures, .. _state.Problems];
@@ -82,8 +82,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public void Describe(EngineDescription engine)
     {
         engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
-        engine.Plugins.AddRange(_containers.GetPlugins());
-        IReadOnlyList<UnpublishedPort> ports = _worker.UnpublishedPorts;
+        IReadOnlyList<UnpublishedPort> ports = _networking.UnpublishedPorts;
         engine.Labels.Add(UnpublishedPortLabels.Create(ports));
 
         // The ports have labels of their own.
@@ -124,13 +123,10 @@ internal sealed class MachineNetworks : IAsyncDisposable
     /// <summary>Sets the addresses of the managers, as HOST:PORT.</summary>
     public void SetManagers(IReadOnlyList<string> addresses) => _engines?.SetManagers(addresses);
 
-    /// <summary>Uses a manager from the start of its session.</summary>
-    public void SetManager(CallInvoker manager) => _containers.SetManager(manager);
-
     /// <summary>Forgets the manager of a session that has ended.</summary>
     public void RemoveManager(CallInvoker manager)
     {
-        _containers.RemoveManager(manager);
+        Containers.Manager.Remove(manager);
 
         // A task that stops does not wait for a manager that is gone.
         _state.CheckConditions();
@@ -146,7 +142,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
             if (!_state.IsStarted)
             {
                 // Later calls only remove tasks. The others are already there, or end at the same time.
-                _state.Start(tasks, await _containers.StartAsync(cancellationToken));
+                _state.Start(tasks, await Containers.StartAsync(cancellationToken));
                 _maintenance = Task.Run(MaintainAsync, CancellationToken.None);
             }
         }
@@ -165,7 +161,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         _engines?.Clear();
         _state.Clear();
         await ApplyAsync(cancellationToken);
-        _containers.OnChanged();
+        Containers.OnChanged();
         await Task.Run(_records.Clear, cancellationToken);
     }
 
@@ -176,7 +172,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         {
             InformEngines();
             await ApplyAsync(cancellationToken);
-            _containers.OnChanged();
+            Containers.OnChanged();
         }
     }
 
@@ -191,7 +187,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
         await _stop.CancelAsync();
         await _maintenance;
         await Task.Run(_records.Maintain);
-        await _containers.DisposeAsync();
+        await Containers.DisposeAsync();
         if (_engines is not null)
         {
             await _engines.DisposeAsync();

@@ -38,9 +38,6 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     /// <summary>Whether the tasks and containers of an earlier run are known. Before that, the kernel must not change.</summary>
     public bool IsStarted { get; private set; }
 
-    /// <summary>The id of the node. Empty if it is not known yet.</summary>
-    public string NodeId => Read(() => _settings.NodeId);
-
     /// <summary>The address of the node for traffic between tasks. Null if it is not known yet.</summary>
     public IPAddress? Address => Read(() => _settings.Address.Equals(IPAddress.None) ? null : _settings.Address);
 

@@ -65,11 +65,6 @@ internal sealed class TaskConnections(
         return new TaskNamespace(namespaces.GetPath(task.Id), records.Files.ResolvConf);
     }
 
-    /// <summary>Gets the networks that the container of a task must join.</summary>
-    /// <exception cref="TaskControllerException">The node cannot connect containers, or does not know a network yet.</exception>
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken) =>
-        containers.GetNetworksAsync(task, cancellationToken);
-
     /// <summary>Waits until no node sends new connections to a task, or until the time limit.</summary>
     public async Task DrainAsync(string taskId, CancellationToken cancellationToken)
     {
@@ -80,7 +75,7 @@ internal sealed class TaskConnections(
         await worker.ApplyAsync().WaitAsync(cancellationToken);
 
         // Without a manager, the other nodes do not know that the task stops. Then a wait has no effect.
-        if (!await state.WaitAsync(() => state.IsDrained(taskId) || !containers.HasManager, options.MaxDrainWait, cancellationToken))
+        if (!await state.WaitAsync(() => state.IsDrained(taskId) || containers.Manager.Current is null, options.MaxDrainWait, cancellationToken))
         {
             NetworksLog.NotDrained(logger, taskId, $"{options.MaxDrainWait.TotalSeconds:0.###} s");
         }

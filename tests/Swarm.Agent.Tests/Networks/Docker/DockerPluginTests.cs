@@ -272,7 +272,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         await using DockerPlugin second = _plugin;
         _plugin = first;
 
-        Assert.Equal(("swarm-n1", ""), (first.Attachable.Driver, second.Attachable.Driver));
+        Assert.Equal(("swarm-n1", ""), (first.Driver, second.Driver));
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => second.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel));
         Assert.Contains("another node uses it. Use another path for the state directory.", error.Message, StringComparison.Ordinal);
     }

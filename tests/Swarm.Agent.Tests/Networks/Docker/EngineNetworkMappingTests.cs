@@ -14,6 +14,6 @@ public class EngineNetworkMappingTests
         NodeNetwork network = FakeContainerHost.Create("net1", "back", isAttachable: true);
         network.Network.Ipam.Configs[0].Subnet = subnet;
 
-        Assert.Equal(driver, new EngineNetworkMapping("swarm-n1").Create(network, []).AddressDriver);
+        Assert.Equal(driver, EngineNetworkMapping.Create("swarm-n1", network, []).AddressDriver);
     }
 }

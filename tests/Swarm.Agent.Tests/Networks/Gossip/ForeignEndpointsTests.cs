@@ -12,7 +12,7 @@ public sealed class ForeignEndpointsTests
     {
         var loop = new SimulationLoop(1);
         SimulatedHost host = loop.AddHost("node");
-        IForeignEndpoints engines = ForeignEndpoints.Create(
+        ForeignEndpoints engines = ForeignEndpoints.Create(
             new DockerGossipOptions { IsEnabled = true }, "unused", static () => { }, host, NullLoggerFactory.Instance)!;
         int reads = 0;
 

@@ -14,7 +14,7 @@ namespace Swarm.Networking.Agent.Docker;
 /// Gets addresses for users' containers from the managers, and returns them. The managers store each as a task of this node without a
 /// service. Thread-safe.
 /// </summary>
-internal sealed class Attachments : IAsyncDisposable
+internal sealed class AttachmentAddresses : IAsyncDisposable
 {
     private static readonly TimeSpan Grace = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
@@ -36,7 +36,7 @@ internal sealed class Attachments : IAsyncDisposable
     /// <param name="limit">How long the start of a container waits for its address.</param>
     /// <param name="time">The clock.</param>
     /// <param name="logger">Receives errors.</param>
-    public Attachments(IContainerHost host, Func<IReadOnlySet<string>> used, TimeSpan limit, TimeProvider time, ILogger logger)
+    public AttachmentAddresses(IContainerHost host, Func<IReadOnlySet<string>> used, TimeSpan limit, TimeProvider time, ILogger logger)
     {
         (_host, _used, _limit, _time, _logger) = (host, used, limit, time, logger);
         _loop = ReturnAsync(_stop.Token);
@@ -202,5 +202,49 @@ internal sealed class Attachments : IAsyncDisposable
         }
 
         return true;
+    }
+}
+
+/// <summary>
+/// Decides which attachments must be returned to the managers. Usually the engine releases their addresses. But it does not if it was killed
+/// while it started a container, or if the node stopped at this moment. Deterministic state machine. Not thread-safe.
+/// </summary>
+/// <param name="grace">How long an attachment can exist before its container is connected.</param>
+internal sealed class UnusedAttachments(TimeSpan grace)
+{
+    private readonly SortedSet<string> _released = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, DateTimeOffset> _unusedSince = new(StringComparer.Ordinal);
+
+    /// <summary>The engine no longer needs an attachment.</summary>
+    /// <param name="taskId">The id of the attachment task.</param>
+    public void Release(string taskId) => _released.Add(taskId);
+
+    /// <summary>The managers have removed an attachment.</summary>
+    /// <param name="taskId">The id of the attachment task.</param>
+    public void Removed(string taskId) => _released.Remove(taskId);
+
+    /// <summary>Gets the attachments to remove now.</summary>
+    /// <param name="tasks">The tasks of this node that have addresses.</param>
+    /// <param name="used">The ids of the tasks whose containers are connected.</param>
+    /// <param name="now">The time.</param>
+    /// <returns>The ids of the attachment tasks.</returns>
+    public IReadOnlyList<string> GetDue(IReadOnlyList<NetworkTask> tasks, IReadOnlySet<string> used, DateTimeOffset now)
+    {
+        HashSet<string> unused =
+            [.. tasks.Where(t => t.ServiceId.Length == 0 && !used.Contains(t.Id) && !_released.Contains(t.Id)).Select(static t => t.Id)];
+        foreach (string known in _unusedSince.Keys.Where(id => !unused.Contains(id)).ToArray())
+        {
+            _unusedSince.Remove(known);
+        }
+
+        foreach (string id in unused)
+        {
+            if (!_unusedSince.TryAdd(id, now) && now - _unusedSince[id] >= grace)
+            {
+                _released.Add(id);
+            }
+        }
+
+        return [.. _released];
     }
 }

@@ -7,12 +7,12 @@ using Swarm.Networking.Agent.Docker;
 namespace Swarm.Networking.Agent.Tests.Docker;
 
 /// <summary>Tests how a node waits for its manager. The clock stands still, so only a notification can end a wait.</summary>
-public sealed class AttachmentsTests : IAsyncDisposable
+public sealed class AttachmentAddressesTests : IAsyncDisposable
 {
     private readonly FakeContainerHost _host = new();
-    private readonly Attachments _attachments;
+    private readonly AttachmentAddresses _attachments;
 
-    public AttachmentsTests() => _attachments = new Attachments(
+    public AttachmentAddressesTests() => _attachments = new AttachmentAddresses(
         _host, static () => new HashSet<string>(), TimeSpan.FromSeconds(10), new FakeTimeProvider(), NullLogger.Instance);
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
