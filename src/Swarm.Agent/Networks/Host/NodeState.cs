@@ -60,6 +60,8 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     /// <summary>The parts of the desired state that could not be applied, with the reasons.</summary>
     public IReadOnlyList<string> Problems => Read(() => _desired.Problems);
 
+    private bool IsKnown => _content.IsKnown && _settings.NodeId.Length > 0 && !_settings.Address.Equals(IPAddress.None);
+
     /// <summary>Creates the desired state.</summary>
     /// <returns>
     /// The desired state, and the same object as before if nothing has changed. Null while the node does not know enough, and before it
@@ -75,7 +77,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
             }
 
             // Without keys, encrypted networks would lose their tunnels. After a restart, the keys arrive with the first session.
-            bool isKnown = IsStarted && _content.IsKnown && _settings.NodeId.Length > 0 && !_settings.Address.Equals(IPAddress.None)
+            bool isKnown = IsStarted && IsKnown
                 && (_hasKeys || !_content.Networks.Any(static n => n.Network.GetOption(NetworkObjects.EncryptedOption) is not null));
             HostNetworks? desired = isKnown ? _desired.Create(_content, _settings, _tasks.Values, _containers.Values) : null;
             _hasKernelState |= desired is { Networks.Count: > 0 };
@@ -84,173 +86,221 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     /// <summary>Sets what an earlier run of the program left.</summary>
-    public void Start(IEnumerable<LocalTask> tasks, IEnumerable<ContainerEndpoint> containers) => Change(() =>
+    public void Start(IEnumerable<LocalTask> tasks, IEnumerable<ContainerEndpoint> containers)
     {
-        foreach (LocalTask task in tasks)
+        lock (_gate)
         {
-            _tasks[task.Id] = task;
-        }
+            CheckConditions();
+            foreach (LocalTask task in tasks)
+            {
+                _tasks[task.Id] = task;
+            }
 
-        foreach (ContainerEndpoint container in containers)
-        {
-            _containers[container.Id] = container;
-        }
+            foreach (ContainerEndpoint container in containers)
+            {
+                _containers[container.Id] = container;
+            }
 
-        IsStarted = true;
-    });
+            IsStarted = true;
+        }
+    }
 
     /// <summary>Applies the settings that an earlier run saved. The networks of that run can still exist.</summary>
     public void Restore(Node node)
     {
-        Configure(node);
-        Change(() => _hasKernelState = true);
+        lock (_gate)
+        {
+            Configure(node);
+            _hasKernelState = true;
+        }
     }
 
     /// <summary>Sets the content that an earlier run saved. It is used until a manager has sent the current content.</summary>
-    public void Load(NetworkChanges content) => Change(() =>
+    public void Load(NetworkChanges content)
     {
-        var managers = new NetworkChanges { Number = 1, IsComplete = true };
-        managers.Changes.AddRange(content.Changes.Where(static c => !DockerTables.IsEngine(c)));
-        _content.Update(managers);
-        _content.SetEngines(options.DockerGossip.IsEnabled ? content.Changes.Where(DockerTables.IsEngine) : []);
-    });
+        lock (_gate)
+        {
+            CheckConditions();
+            var managers = new NetworkChanges { Number = 1, IsComplete = true };
+            managers.Changes.AddRange(content.Changes.Where(static c => !DockerTables.IsEngine(c)));
+            _content.Update(managers);
+            _content.SetEngines(options.DockerGossip.IsEnabled ? content.Changes.Where(DockerTables.IsEngine) : []);
+        }
+    }
 
     /// <summary>Adds a message of the stream with the content of the networks.</summary>
     /// <returns>Whether the content has changed.</returns>
-    public bool Update(NetworkChanges message) => Change(() =>
+    public bool Update(NetworkChanges message)
     {
-        // A session starts with the keys. If the node has none now, the cluster has none.
-        bool hasChanged = _content.Update(message);
-        _hasKeys |= hasChanged;
-        return hasChanged;
-    });
+        lock (_gate)
+        {
+            CheckConditions();
+            // A session starts with the keys. If the node has none now, the cluster has none.
+            bool hasChanged = _content.Update(message);
+            _hasKeys |= hasChanged;
+            return hasChanged;
+        }
+    }
 
     /// <summary>Sets the Docker Engines and their containers, which managers do not send.</summary>
-    public void SetEngines(IReadOnlyList<NetworkChange> items) => Change(() => _content.SetEngines(items));
+    public void SetEngines(IReadOnlyList<NetworkChange> items)
+    {
+        lock (_gate)
+        {
+            _content.SetEngines(items);
+        }
+    }
 
     /// <summary>Creates a message with everything to save for the next run. Null if the content of the networks is not known.</summary>
-    public NetworkChanges? GetContent() => Read(() =>
-    {
-        if (!_content.IsKnown)
-        {
-            return null;
-        }
-
-        NetworkChanges message = _content.ToMessage();
-        message.Changes.AddRange(_content.GetEngines());
-        return message;
-    });
+    public NetworkChanges? GetContent() => Read(() => _content.IsKnown ? _content.ToMessage() : null);
 
     /// <summary>Gets what Docker Engines must know about this node. Null while the node does not know its networks or its address.</summary>
-    public LocalContent? GetLocalContent() => Read(() =>
+    public LocalContent? GetLocalContent()
     {
-        if (!_content.IsKnown || _settings.NodeId.Length == 0 || _settings.Address.Equals(IPAddress.None))
+        lock (_gate)
         {
-            return null;
-        }
+            if (!IsKnown)
+            {
+                return null;
+            }
 
-        return new LocalContent(
-            _settings.Address,
-            [.. _content.Networks.Where(static n => n.BalancerAddresses.Count > 0 && n.Network.GetDriver() == NetworkObjects.Overlay)],
-            [.. _content.Tasks.Where(t => t.NodeId == _settings.NodeId).Select(t => _settings.StoppingTasks.Contains(t.Id) ? ToDraining(t) : t)],
-            [.. _content.Services],
-            [.. _content.Hosts.Where(h => h.Id != _settings.NodeId)])
-        {
-            Engines = [.. _content.GetEngines()],
-        };
-    });
+            return new LocalContent(
+                _settings.Address,
+                [.. _content.Networks.Where(static n => n.BalancerAddresses.Count > 0 && n.Network.GetDriver() == NetworkObjects.Overlay)],
+                [.. _content.Tasks.Where(t => t.NodeId == _settings.NodeId).Select(t => _settings.StoppingTasks.Contains(t.Id) ? ToDraining(t) : t)],
+                [.. _content.Services],
+                [.. _content.Hosts.Where(h => h.Id != _settings.NodeId)])
+            {
+                Engines = [.. _content.GetEngines()],
+            };
+        }
+    }
 
     /// <summary>Applies the settings of the cluster for this node.</summary>
     /// <returns>False if this is another node than before. Then its old content was deleted.</returns>
-    public bool Configure(Node node) => Change(() =>
+    public bool Configure(Node node)
     {
-        _empty = null;
-        bool isSame = _settings.NodeId.Length == 0 || _settings.NodeId == node.Id;
-        if (!isSame)
+        lock (_gate)
         {
-            // The node left its cluster and joined another one.
-            _content.Update(new NetworkChanges { Number = 1, IsComplete = true });
-            _content.SetEngines([]);
-            _hasKeys = false;
-        }
+            CheckConditions();
+            _empty = null;
+            bool isSame = _settings.NodeId.Length == 0 || _settings.NodeId == node.Id;
+            if (!isSame)
+            {
+                // The node left its cluster and joined another one.
+                _content.Clear();
+                _hasKeys = false;
+            }
 
-        // A manager connects to itself, and then has the address 127.0.0.1. Other nodes cannot use this address.
-        IPAddress? address = IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? parsed) ? parsed : null;
-        bool isBetter = address is not null && (!IPAddress.IsLoopback(address) || _settings.Address.Equals(IPAddress.None) || !isSame);
-        _settings = _settings with
-        {
-            NodeId = node.Id,
-            Address = isBetter ? address! : _settings.Address,
-            TunnelPort = (ushort)(node.VXLANUDPPort is > 0 and <= ushort.MaxValue ? node.VXLANUDPPort : DataPath.DefaultPort),
-        };
-        return isSame;
-    });
+            // A manager connects to itself, and then has the address 127.0.0.1. Other nodes cannot use this address.
+            IPAddress? address = IPAddress.TryParse(DataPath.GetAddress(node), out IPAddress? parsed) ? parsed : null;
+            bool isBetter = address is not null && (!IPAddress.IsLoopback(address) || _settings.Address.Equals(IPAddress.None) || !isSame);
+            _settings = _settings with
+            {
+                NodeId = node.Id,
+                Address = isBetter ? address! : _settings.Address,
+                TunnelPort = (ushort)(node.VXLANUDPPort is > 0 and <= ushort.MaxValue ? node.VXLANUDPPort : DataPath.DefaultPort),
+            };
+            return isSame;
+        }
+    }
 
     /// <summary>Removes everything, because the node has left its cluster.</summary>
-    public void Clear() => Change(() =>
+    public void Clear()
     {
-        _content.Update(new NetworkChanges { Number = 1, IsComplete = true });
-        _content.SetEngines([]);
-        _tasks.Clear();
-        _containers.Clear();
-        _hasKeys = false;
-        _hasKernelState = true;
-        SetEmpty();
-        _settings = new NodeSettings("", _settings.Owner, IPAddress.None, _settings.Uplinks);
-    });
+        lock (_gate)
+        {
+            CheckConditions();
+            _content.Clear();
+            _tasks.Clear();
+            _containers.Clear();
+            _hasKeys = false;
+            _hasKernelState = true;
+            SetEmpty();
+            _settings = new NodeSettings("", _settings.Owner, IPAddress.None, _settings.Uplinks);
+        }
+    }
 
     /// <summary>
     /// Removes all networks from the desired state if no task and no container uses them. Otherwise a node that is stopped for a long time
     /// would send connections from its published ports to tasks that no longer exist.
     /// </summary>
-    public void StopIfUnused() => Change(() =>
+    public void StopIfUnused()
     {
-        if (IsStarted && _tasks.Count == 0 && _containers.Count == 0)
+        lock (_gate)
         {
-            SetEmpty();
+            if (IsStarted && _tasks.Count == 0 && _containers.Count == 0)
+            {
+                SetEmpty();
+            }
         }
-    });
+    }
 
     /// <summary>Sets the keys of the cluster.</summary>
-    public void SetKeys(IReadOnlyList<EncryptionKey> keys) => Change(() =>
+    public void SetKeys(IReadOnlyList<EncryptionKey> keys)
     {
-        IReadOnlyList<VxlanKey> selected = NetworkKeys.Select(keys);
-        bool isSame = selected.Count == _settings.Keys.Count
-            && selected.Zip(_settings.Keys).All(static k => k.First.Tag == k.Second.Tag && k.First.Value.Span.SequenceEqual(k.Second.Value.Span));
-        _settings = isSame ? _settings : _settings with { Keys = selected };
-        _hasKeys = true;
-    });
+        lock (_gate)
+        {
+            IReadOnlyList<VxlanKey> selected = NetworkKeys.Select(keys);
+            bool isSame = selected.Count == _settings.Keys.Count
+                && selected.Zip(_settings.Keys).All(static k => k.First.Tag == k.Second.Tag && k.First.Value.Span.SequenceEqual(k.Second.Value.Span));
+            _settings = isSame ? _settings : _settings with { Keys = selected };
+            _hasKeys = true;
+        }
+    }
 
     /// <summary>Sets what the node reads from its machine.</summary>
-    public void SetMachine(int linkMtu, IReadOnlyList<IPEndPoint> dnsServers) =>
-        Change(() => _settings = _settings with { LinkMtu = linkMtu, DnsServers = dnsServers });
+    public void SetMachine(int linkMtu, IReadOnlyList<IPEndPoint> dnsServers)
+    {
+        lock (_gate)
+        {
+            _settings = _settings with { LinkMtu = linkMtu, DnsServers = dnsServers };
+        }
+    }
 
     /// <summary>Connects a task with its own namespace.</summary>
-    public void Add(LocalTask task) => Change(() => _tasks[task.Id] = task);
+    public void Add(LocalTask task)
+    {
+        lock (_gate)
+        {
+            _tasks[task.Id] = task;
+        }
+    }
 
     /// <summary>Connects a container, or changes its namespace.</summary>
     /// <returns>Whether the endpoint is new.</returns>
-    public bool Add(ContainerEndpoint container) => Change(() =>
+    public bool Add(ContainerEndpoint container)
     {
-        bool isKnown = _containers.TryGetValue(container.Id, out ContainerEndpoint? known);
-        _containers[container.Id] = isKnown ? known! with { Namespace = container.Namespace } : container;
-        return !isKnown;
-    });
+        lock (_gate)
+        {
+            bool isKnown = _containers.TryGetValue(container.Id, out ContainerEndpoint? known);
+            _containers[container.Id] = isKnown ? known! with { Namespace = container.Namespace } : container;
+            return !isKnown;
+        }
+    }
 
     /// <summary>Removes a task. Returns false if it had no namespace.</summary>
-    public bool RemoveTask(string taskId) => Change(() =>
+    public bool RemoveTask(string taskId)
     {
-        _settings = _settings with { StoppingTasks = _settings.StoppingTasks.Remove(taskId) };
-        return _tasks.Remove(taskId);
-    });
+        lock (_gate)
+        {
+            _settings = _settings with { StoppingTasks = _settings.StoppingTasks.Remove(taskId) };
+            return _tasks.Remove(taskId);
+        }
+    }
 
     /// <summary>Removes a container. Returns false if it is not known.</summary>
-    public bool RemoveContainer(string endpointId) => Change(() => _containers.Remove(endpointId));
+    public bool RemoveContainer(string endpointId)
+    {
+        lock (_gate)
+        {
+            return _containers.Remove(endpointId);
+        }
+    }
 
     /// <summary>Ensures that this node sends no new connections to a task that stops, also before the managers know it.</summary>
     public void Stop(string taskId)
     {
-        // No condition of WaitAsync depends on this list. If many tasks stop, each would otherwise check the conditions of all others.
         lock (_gate)
         {
             _settings = _settings with { StoppingTasks = _settings.StoppingTasks.Add(taskId) };
@@ -258,26 +308,39 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     /// <summary>Checks whether no other node sends new connections to a task.</summary>
-    public bool IsDrained(string taskId) => Read(() =>
+    public bool IsDrained(string taskId)
     {
-        if (_content.FindTask(taskId) is not { } task || task.State == NetworkTask.Types.State.Drained)
+        lock (_gate)
         {
-            return true;
-        }
+            if (_content.FindTask(taskId) is not { } task || task.State == NetworkTask.Types.State.Drained)
+            {
+                return true;
+            }
 
-        HashSet<string> networks = [.. task.Networks.Select(static n => n.NetworkId)];
-        return !_content.Hosts.Any(h => h.Id != _settings.NodeId && h.Balancers.Any(b => networks.Contains(b.NetworkId)));
-    });
+            HashSet<string> networks = [.. task.Networks.Select(static n => n.NetworkId)];
+            return !_content.Hosts.Any(h => h.Id != _settings.NodeId && h.Balancers.Any(b => networks.Contains(b.NetworkId)));
+        }
+    }
 
     /// <summary>Finds a network in which the node has a balancer, so that tasks can join it.</summary>
     public NodeNetwork? FindUsableNetwork(string id) =>
         Read(() => _content.FindNetwork(id) is { BalancerAddresses.Count: > 0 } network ? network : null);
 
-    /// <summary>Checks the conditions of <see cref="WaitAsync"/> again, because something outside of this object has changed.</summary>
-    public void CheckConditions() => Change(static () => { });
+    /// <summary>
+    /// Lets <see cref="WaitAsync"/> check its conditions again. Only the content, the id of the node and the start matter for them, and things outside
+    /// of this object. In the lock, the call can come before the change, because the waits need the lock to continue.
+    /// </summary>
+    public void CheckConditions()
+    {
+        lock (_gate)
+        {
+            _changed.SetResult();
+            _changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        }
+    }
 
     /// <summary>Waits until a condition is true.</summary>
-    /// <param name="condition">The condition. It is checked after each change.</param>
+    /// <param name="condition">The condition. It is checked after each call of <see cref="CheckConditions"/>.</param>
     /// <param name="limit">The time limit.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>False if the time limit was reached.</returns>
@@ -326,25 +389,5 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         {
             return read();
         }
-    }
-
-    private void Change(Action change) => Change(() =>
-    {
-        change();
-        return true;
-    });
-
-    private T Change<T>(Func<T> change)
-    {
-        TaskCompletionSource changed;
-        T result;
-        lock (_gate)
-        {
-            result = change();
-            (changed, _changed) = (_changed, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
-        }
-
-        changed.SetResult();
-        return result;
     }
 }

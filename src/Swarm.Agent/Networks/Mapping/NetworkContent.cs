@@ -90,7 +90,7 @@ internal sealed class NetworkContent
         _engines.Hosts.Values.Select(static h => new NetworkChange { Host = h })
             .Concat(_engines.Tasks.Values.Select(static t => new NetworkChange { Task = t }));
 
-    /// <summary>Creates a message with the complete content of the managers, for <see cref="Update"/>.</summary>
+    /// <summary>Creates a message with the complete content of the managers, followed by the Docker Engines and their containers.</summary>
     public NetworkChanges ToMessage()
     {
         var message = new NetworkChanges { Number = 1, IsComplete = true };
@@ -98,8 +98,12 @@ internal sealed class NetworkContent
         message.Changes.AddRange(Hosts.Select(static h => new NetworkChange { Host = h }));
         message.Changes.AddRange(Tasks.Select(static t => new NetworkChange { Task = t }));
         message.Changes.AddRange(Services.Select(static s => new NetworkChange { Service = s }));
+        message.Changes.AddRange(GetEngines());
         return message;
     }
+
+    /// <summary>Removes everything. The content is then known to be empty.</summary>
+    public void Clear() => (_current, _incoming, _engines, IsKnown) = (new Items(), null, new Items(), true);
 
     private sealed class Items
     {
