@@ -72,7 +72,7 @@ internal static class HostNetworksCheck
             yield return $"The task {task.Name} needs its own network namespace, with a name that does not start with {own}.";
         }
 
-        OverlayNetwork[] linked = [.. desired.Networks.Where(static n => n.HasUplink || n.Ports.Count > 0)];
+        OverlayNetwork[] linked = [.. desired.Networks.Where(static n => n.IsLinkedToHost)];
         foreach (string slot in FindDuplicates(linked, n => $"{HostPlan.GetSlot(n, desired.Uplinks)}"))
         {
             yield return $"Two networks have the same position {slot} in Uplinks {desired.Uplinks}: use a larger range, or other network numbers.";

@@ -66,7 +66,7 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
     /// <returns>The entries for the namespace of the network.</returns>
     public IEnumerable<KernelEntry> Connect(OverlayNetwork network)
     {
-        if (!network.HasUplink && network.Ports.Count == 0)
+        if (!network.IsLinkedToHost)
         {
             yield break;
         }
@@ -91,27 +91,14 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
                 _links.Add(new SettingEntry($"net/ipv4/conf/{name}/route_localnet", "1"));
             }
 
-            _rules[isIPv6 ? 1 : 0].AddRange(Rules(network, name, range, there));
+            _rules[isIPv6 ? 1 : 0].AddRange([.. PublishedPortForwarding.RedirectToNetwork(network, there), .. UplinkRules(name, range)]);
             yield return new AddressEntry(OverlayPlan.UplinkOf(network), there, range.PrefixLength);
             yield return new RouteEntry(SandboxRules.DefaultDestination(here), here, OverlayPlan.UplinkOf(network));
         }
     }
 
-    private static IEnumerable<PacketRule> Rules(OverlayNetwork network, string link, IPNetwork range, IPAddress there)
+    private static IEnumerable<PacketRule> UplinkRules(string link, IPNetwork range)
     {
-        foreach (PublishedPort port in network.Ports.Where(p => p.HostAddress is null || p.HostAddress.AddressFamily == there.AddressFamily))
-        {
-            var rule = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect([new PacketTarget(there, 0, 1)]))
-            {
-                Protocol = port.Protocol,
-                Port = port.Port,
-                Destination = port.HostAddress is { } address ? SandboxRules.SingleAddress(address) : null,
-                IsDestinationLocal = true,
-            };
-            yield return rule;
-            yield return rule with { Hook = PacketHook.TranslateLocal };
-        }
-
         // Clients keep their source address if possible. It is translated if replies would otherwise not come back: for packets from the
         // host itself, from tasks to ports of their own host, and from tasks to other networks.
         var masquerade = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null)) { Out = link };

@@ -76,6 +76,9 @@ public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwor
     /// <summary>The ports of this host that lead to services.</summary>
     public IReadOnlyList<PublishedPort> Ports { get; init; } = [];
 
+    /// <summary>Whether the network has a pair of links to the host.</summary>
+    internal bool IsLinkedToHost => HasUplink || Ports.Count > 0;
+
     /// <summary>Whether the network has a tunnel to other hosts. False if the tunnel must be encrypted, but encryption failed.</summary>
     internal bool HasTunnel { get; init; } = true;
 

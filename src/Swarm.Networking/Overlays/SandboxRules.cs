@@ -13,10 +13,7 @@ namespace Swarm.Networking.Overlays;
 /// </summary>
 internal static class SandboxRules
 {
-    // The marks of published ports contain a kind, the protocol and the port. The marks of virtual addresses are always higher.
-    private const uint Mesh = 0x00400000;
-    private const uint Local = 0x00800000;
-    private const uint Kinds = 0xffc00000;
+    // Only the marks of virtual addresses have these bits.
     private const uint AboveKinds = 0xff000000;
     private const ushort DnsPort = 53;
 
@@ -24,32 +21,18 @@ internal static class SandboxRules
     {
         foreach (IPAddress balancer in network.BalancerAddresses)
         {
-            PacketRule[] balance = [.. hasIpvs ? Mark(network, balancer.AddressFamily) : Balance(network, balancer.AddressFamily)];
+            AddressFamily family = balancer.AddressFamily;
+            PacketRule[] balance = hasIpvs
+                ? [.. PublishedPortForwarding.MarkForIpvs(network), .. Mark(network, family)]
+                : [.. PublishedPortForwarding.BalanceWithRules(network, family), .. Balance(network, family)];
             IEnumerable<PacketRule> drop = hasIpvs ? DropUnmarked(network, balancer) : DropUnbalanced(balance);
             PacketRule[] rules = [.. CaptureDns(network, balancer), .. balance, .. drop, .. TranslateSources(network, balancer, hasIpvs)];
-            bool isIPv6 = balancer.AddressFamily == AddressFamily.InterNetworkV6;
-            yield return new RulesEntry(isIPv6, rules);
-            foreach (PublishedPort port in hasIpvs ? network.Ports : [])
+            yield return new RulesEntry(family == AddressFamily.InterNetworkV6, rules);
+            foreach (KernelEntry entry in hasIpvs ? PublishedPortForwarding.BalanceWithIpvs(network, family, host) : [])
             {
-                OverlayService service = ServiceOf(network, port);
-
-                // With persistence, IPVS uses the port of the destination only for services by address (ip_vs_sched_persist in
-                // ip_vs_core.c).
-                IpvsServiceKey key = service.Persistence > TimeSpan.Zero
-                    ? IpvsServiceKey.ByAddress(port.Protocol, host.GetUplinkAddresses(network, isIPv6).There, port.Port)
-                    : IpvsServiceKey.ByMark(MarkOf(port), balancer.AddressFamily);
-                foreach (KernelEntry entry in OverlayPlan.IpvsEntries(service, key, port.TargetPort, isDirect: false))
-                {
-                    yield return entry;
-                }
+                yield return entry;
             }
         }
-    }
-
-    public static uint MarkOf(PublishedPort port)
-    {
-        uint protocol = port.Protocol switch { IpvsProtocol.Tcp => 1, IpvsProtocol.Udp => 2, _ => 3 };
-        return (port.IsLocal ? Local : Mesh) | protocol << 16 | port.Port;
     }
 
     public static IPNetwork DefaultDestination(IPAddress like) =>
@@ -57,32 +40,21 @@ internal static class SandboxRules
 
     public static IPNetwork SingleAddress(IPAddress address) => new(address, address.AddressFamily == AddressFamily.InterNetworkV6 ? 128 : 32);
 
-    // If only tasks on this host can get connections, the other tasks are removed from the service.
-    private static OverlayService ServiceOf(OverlayNetwork network, PublishedPort port)
+    /// <summary>Gets the action that selects a task of a service. Null if no task gets connections.</summary>
+    public static PacketAction.Redirect? RedirectTo(OverlayService service, AddressFamily family, ushort port)
     {
-        OverlayService service = network.Services.First(s => s.Name == port.Service);
-        return port.IsLocal
-            ? service with { Backends = [.. service.Backends.Where(b => network.Endpoints.Any(e => b.Addresses.Any(e.Addresses.Contains)))] }
-            : service;
+        PacketTarget[] targets =
+        [
+            .. service.Backends.Where(static b => b.Weight > 0)
+                .SelectMany(b => b.Addresses.Where(a => a.AddressFamily == family).Select(a => new PacketTarget(a, port, b.Weight))),
+        ];
+        return targets.Length > 0 ? new(targets, service.Persistence > TimeSpan.Zero) : null;
     }
 
-    private static IEnumerable<PacketRule> Mark(OverlayNetwork network, AddressFamily family)
-    {
-        foreach (PublishedPort port in network.Ports)
-        {
-            yield return new PacketRule(PacketHook.MarkArriving, new PacketAction.SetMark(MarkOf(port)))
-            {
-                In = OverlayPlan.UplinkOf(network),
-                Protocol = port.Protocol,
-                Port = port.Port,
-            };
-        }
-
-        foreach (IPAddress address in network.Services.SelectMany(static s => s.VirtualAddresses).Where(a => a.AddressFamily == family))
-        {
-            yield return new PacketRule(PacketHook.MarkInput, new PacketAction.SetMark(OverlayPlan.MarkOf(address))) { Destination = SingleAddress(address) };
-        }
-    }
+    private static IEnumerable<PacketRule> Mark(OverlayNetwork network, AddressFamily family) =>
+        from address in network.Services.SelectMany(static s => s.VirtualAddresses)
+        where address.AddressFamily == family
+        select new PacketRule(PacketHook.MarkInput, new PacketAction.SetMark(OverlayPlan.MarkOf(address))) { Destination = SingleAddress(address) };
 
     // Packets to such a server arrive here only if the task has a route to it through the balancer.
     private static IEnumerable<PacketRule> CaptureDns(OverlayNetwork network, IPAddress balancer) =>
@@ -96,35 +68,14 @@ internal static class SandboxRules
 
     private static IEnumerable<PacketRule> Balance(OverlayNetwork network, AddressFamily family)
     {
-        foreach (PublishedPort port in network.Ports)
-        {
-            OverlayService service = ServiceOf(network, port);
-            if (Targets(service, family, port.TargetPort) is { Count: > 0 } targets)
-            {
-                var rule = new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect(targets, service.Persistence > TimeSpan.Zero))
-                {
-                    In = OverlayPlan.UplinkOf(network),
-                    Protocol = port.Protocol,
-                    Port = port.Port,
-                };
-                if (port.IsLocal)
-                {
-                    yield return rule with { Hook = PacketHook.MarkArriving, Action = new PacketAction.SetMark(MarkOf(port)) };
-                }
-
-                yield return rule;
-            }
-        }
-
         foreach (OverlayService service in network.Services)
         {
-            IReadOnlyList<PacketTarget> targets = Targets(service, family, 0);
-            foreach (IPAddress address in service.VirtualAddresses.Where(a => targets.Count > 0 && a.AddressFamily == family))
+            if (RedirectTo(service, family, 0) is { } redirect)
             {
-                yield return new PacketRule(PacketHook.TranslateArriving, new PacketAction.Redirect(targets, service.Persistence > TimeSpan.Zero))
+                foreach (IPAddress address in service.VirtualAddresses.Where(a => a.AddressFamily == family))
                 {
-                    Destination = SingleAddress(address),
-                };
+                    yield return new PacketRule(PacketHook.TranslateArriving, redirect) { Destination = SingleAddress(address) };
+                }
             }
         }
     }
@@ -145,18 +96,12 @@ internal static class SandboxRules
         },
     ];
 
-    private static List<PacketTarget> Targets(OverlayService service, AddressFamily family, ushort port) =>
-        [
-            .. service.Backends.Where(static b => b.Weight > 0)
-                .SelectMany(b => b.Addresses.Where(a => a.AddressFamily == family).Select(a => new PacketTarget(a, port, b.Weight))),
-        ];
-
     private static IEnumerable<PacketRule> TranslateSources(OverlayNetwork network, IPAddress balancer, bool hasIpvs)
     {
         var toTask = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(balancer)) { Destination = network.SubnetOf(balancer) };
         if (hasIpvs)
         {
-            yield return toTask with { Mark = (Mesh, Kinds, false) };
+            yield return toTask with { Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false) };
             if (!network.IsDirectReturn)
             {
                 yield return toTask with { Mark = (0, AboveKinds, true) };
@@ -164,7 +109,7 @@ internal static class SandboxRules
         }
         else
         {
-            yield return toTask with { Action = new PacketAction.Accept(), Mark = (Local, Kinds, false) };
+            yield return toTask with { Action = new PacketAction.Accept(), Mark = (PublishedPortForwarding.LocalMark, PublishedPortForwarding.MarkKinds, false) };
             yield return toTask with { IsTranslated = true };
         }
 

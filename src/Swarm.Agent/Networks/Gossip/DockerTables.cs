@@ -8,6 +8,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Networking.Gossip;
+using Swarm.Networking.Gossip.Wire;
 
 namespace Swarm.Networking.Agent.Gossip;
 
@@ -149,8 +150,14 @@ internal static class DockerTables
         };
     }
 
-    private static ServiceEndpointPort ToPort(PublishedServicePort port) =>
-        new(port.Port.Name, (int)port.Port.Protocol, (ushort)port.Port.TargetPort, (ushort)port.Port.PublishedPort);
+    // Docker Engines use the same numbers for protocols as the managers.
+    private static PortValue ToPort(PublishedServicePort port) => new()
+    {
+        Name = port.Port.Name,
+        Protocol = (int)port.Port.Protocol,
+        TargetPort = (ushort)port.Port.TargetPort,
+        PublishedPort = (ushort)port.Port.PublishedPort,
+    };
 
     private static void AddPeer(List<GossipEntry> entries, string networkId, string key, string address, IPAddress host)
     {

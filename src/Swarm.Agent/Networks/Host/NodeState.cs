@@ -135,6 +135,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         lock (_gate)
         {
             CheckConditions();
+
             // A session starts with the keys. If the node has none now, the cluster has none.
             bool hasChanged = _content.Update(message);
             _hasKeys |= hasChanged;

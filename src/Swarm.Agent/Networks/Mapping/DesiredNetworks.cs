@@ -33,19 +33,11 @@ internal sealed class DesiredNetworks
     {
         var unreachable = new List<string>();
         Dictionary<string, IPAddress> hosts = GetHosts(content, settings, unreachable);
-        SortedDictionary<string, NetworkInput> inputs = GetInputs(content, settings);
+        SortedDictionary<string, NetworkMapping> inputs = GetInputs(content, settings, hosts);
         AddTasks(inputs, tasks);
         AddContainers(inputs, containers);
         var problems = new List<string>();
-        var rules = new NetworkRules(settings, problems);
-        var networks = new List<OverlayNetwork>();
-        foreach (NetworkInput input in inputs.Values.Where(static i => i.IsNeeded))
-        {
-            if (rules.GetName(input) is { } name)
-            {
-                networks.Add(rules.Connect(input, new NetworkMapping(input, settings, hosts).Create(name)));
-            }
-        }
+        List<OverlayNetwork> networks = CreateNetworks(inputs.Values.Where(static i => i.IsNeeded), settings, problems);
 
         // Without networks, nodes do not need to reach each other.
         Problems = networks.Count > 0 ? [.. unreachable, .. problems] : problems;
@@ -59,6 +51,45 @@ internal sealed class DesiredNetworks
         });
         return _last;
     }
+
+    // Omits networks and ports that would use the same numbers as earlier ones.
+    private static List<OverlayNetwork> CreateNetworks(IEnumerable<NetworkMapping> inputs, NodeSettings settings, List<string> problems)
+    {
+        var networks = new List<OverlayNetwork>();
+        var ports = new PublishedPortMapping(problems);
+        HashSet<uint> numbers = [], uplinks = [];
+        foreach (NetworkMapping input in inputs)
+        {
+            if (FindProblem(input, settings, numbers) is { } problem)
+            {
+                problems.Add($"this node cannot connect tasks to the network {input.Name}: {problem}.");
+                continue;
+            }
+
+            OverlayNetwork network = input.Create();
+            OverlayNetwork published = network with { Ports = ports.GetPorts(input, network) };
+            if (!published.IsLinkedToHost || uplinks.Add(HostPlan.GetSlot(network, settings.Uplinks)))
+            {
+                networks.Add(published);
+                continue;
+            }
+
+            problems.Add(
+                $"tasks in the network {input.Name} cannot reach the outside, and its ports are not published: the range {settings.Uplinks} for "
+                + "links is too small. Use a larger range in NodeNetworksOptions.Uplinks.");
+            networks.Add(network with { HasUplink = false, Endpoints = [.. network.Endpoints.Select(static e => e with { IsDefaultRoute = false })] });
+        }
+
+        return networks;
+    }
+
+    private static string? FindProblem(NetworkMapping input, NodeSettings settings, HashSet<uint> numbers) => input.Network.GetVxlanId() switch
+    {
+        0 => "the managers have not assigned a VXLAN number to it",
+        _ when input.Network.GetOption(NetworkObjects.EncryptedOption) is not null && settings.Keys.Count == 0 =>
+            "it is encrypted, but the managers have not sent keys for it",
+        var number => numbers.Add(number) ? null : $"another network also has the VXLAN number {number}",
+    };
 
     private static Dictionary<string, IPAddress> GetHosts(NetworkContent content, NodeSettings settings, List<string> problems)
     {
@@ -81,13 +112,14 @@ internal sealed class DesiredNetworks
         return hosts;
     }
 
-    private static SortedDictionary<string, NetworkInput> GetInputs(NetworkContent content, NodeSettings settings)
+    private static SortedDictionary<string, NetworkMapping> GetInputs(
+        NetworkContent content, NodeSettings settings, Dictionary<string, IPAddress> hosts)
     {
-        var inputs = new SortedDictionary<string, NetworkInput>(StringComparer.Ordinal);
+        var inputs = new SortedDictionary<string, NetworkMapping>(StringComparer.Ordinal);
         foreach (NodeNetwork network in content.Networks.Where(static n => n.Network.GetDriver() == NetworkObjects.Overlay))
         {
-            var input = new NetworkInput(network);
-            if (input.GetSubnets().Length > 0)
+            var input = new NetworkMapping(network, settings, hosts);
+            if (input.Subnets.Length > 0)
             {
                 inputs.Add(input.Id, input);
             }
@@ -104,14 +136,14 @@ internal sealed class DesiredNetworks
     }
 
     private static void AddItems<T>(
-        SortedDictionary<string, NetworkInput> inputs, IEnumerable<T> items, Func<T, IEnumerable<NetworkAddresses>> getNetworks,
-        Action<NetworkInput, T, NetworkAddresses> add)
+        SortedDictionary<string, NetworkMapping> inputs, IEnumerable<T> items, Func<T, IEnumerable<NetworkAddresses>> getNetworks,
+        Action<NetworkMapping, T, NetworkAddresses> add)
     {
         foreach (T item in items)
         {
             foreach (NetworkAddresses at in getNetworks(item))
             {
-                if (inputs.TryGetValue(at.NetworkId, out NetworkInput? input))
+                if (inputs.TryGetValue(at.NetworkId, out NetworkMapping? input))
                 {
                     add(input, item, at);
                 }
@@ -119,12 +151,12 @@ internal sealed class DesiredNetworks
         }
     }
 
-    private static void AddContainers(SortedDictionary<string, NetworkInput> inputs, IEnumerable<ContainerEndpoint> containers)
+    private static void AddContainers(SortedDictionary<string, NetworkMapping> inputs, IEnumerable<ContainerEndpoint> containers)
     {
         // The names of all these links are in the namespace of the machine.
         foreach (ContainerEndpoint container in containers.OrderBy(static c => c.Id, StringComparer.Ordinal).DistinctBy(static c => c.Link))
         {
-            if (inputs.TryGetValue(container.NetworkId, out NetworkInput? input))
+            if (inputs.TryGetValue(container.NetworkId, out NetworkMapping? input))
             {
                 input.Endpoints.Add(new OverlayEndpoint(container.Owner, container.Namespace, container.Addresses)
                 {
@@ -138,16 +170,16 @@ internal sealed class DesiredNetworks
         }
     }
 
-    private static void AddTasks(SortedDictionary<string, NetworkInput> inputs, IEnumerable<LocalTask> tasks)
+    private static void AddTasks(SortedDictionary<string, NetworkMapping> inputs, IEnumerable<LocalTask> tasks)
     {
         foreach (LocalTask task in tasks.OrderBy(static t => t.Id, StringComparer.Ordinal))
         {
             // The network for published ports is preferred, because replies to clients must leave through it.
-            NetworkInput[] known = [.. task.Networks.Select(n => inputs.GetValueOrDefault(n.Id)).OfType<NetworkInput>()];
-            NetworkInput? outside = known.Where(static n => !n.IsInternal).OrderByDescending(static n => n.IsIngress).FirstOrDefault();
+            NetworkMapping[] known = [.. task.Networks.Select(n => inputs.GetValueOrDefault(n.Id)).OfType<NetworkMapping>()];
+            NetworkMapping? outside = known.Where(static n => !n.IsInternal).OrderByDescending(static n => n.IsIngress).FirstOrDefault();
             for (int i = 0; i < task.Networks.Count; i++)
             {
-                if (inputs.TryGetValue(task.Networks[i].Id, out NetworkInput? input))
+                if (inputs.TryGetValue(task.Networks[i].Id, out NetworkMapping? input))
                 {
                     input.Endpoints.Add(new OverlayEndpoint(task.Id, task.Namespace, task.Networks[i].Addresses)
                     {

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Overlays;
@@ -22,13 +24,14 @@ namespace Swarm.Networking.Agent.Mapping;
 /// <para>The names of the service (<c>web</c>, <c>tasks.web</c>) lead only to tasks that get connections. The names of the task itself also work
 /// before and after. So the tasks of a database can find each other while they start.</para>
 /// </remarks>
-/// <param name="input">The network.</param>
+/// <param name="definition">The network, as the managers sent it. Add its items to the lists, then call <see cref="Create"/>.</param>
 /// <param name="settings">The settings of the node.</param>
 /// <param name="hosts">The addresses of the other nodes, by id.</param>
-internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, IReadOnlyDictionary<string, IPAddress> hosts)
+internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settings, IReadOnlyDictionary<string, IPAddress> hosts)
 {
     // The headers of a packet in the tunnel: Ethernet, IPv4, UDP and VXLAN.
     private const int TunnelHeaders = 50;
+    private const int MaxNameLength = 200;
     private const int MinMtu = 1280;
     private const int MaxMtu = 65485;
 
@@ -37,7 +40,6 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
 
     // Tasks of this node and their links share one owner: the id of an endpoint can differ from the id of its task.
     private const string Local = "this node";
-    private readonly IPNetwork[] _subnets = input.GetSubnets();
     private readonly HashSet<string> _readyServices = new(StringComparer.Ordinal);
     private readonly Dictionary<string, List<OverlayBackend>> _backends = new(StringComparer.Ordinal);
     private readonly List<OverlayPeer> _peers = [];
@@ -47,46 +49,96 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
     private readonly Dictionary<string, string> _stacks = new(StringComparer.Ordinal);
     private readonly List<(NetworkTask Task, IReadOnlyList<IPAddress> Addresses, IEnumerable<string> Aliases)> _named = [];
 
+    public Network Network => definition.Network;
+
+    public string Id => definition.Network.Id;
+
+    public string Name => definition.Network.Spec?.Annotations?.Name is { Length: > 0 } name ? name : Id;
+
+    public bool IsIngress { get; } = definition.Network.IsIngress();
+
+    /// <summary>Whether the tasks of the network have no access to the outside.</summary>
+    public bool IsInternal => definition.Network.Spec is { Internal: true };
+
+    /// <summary>The addresses of this node's balancer.</summary>
+    public IReadOnlyList<IPAddress> Balancer { get; } = Parse(definition.BalancerAddresses);
+
+    /// <summary>The tasks on all nodes, ordered by id.</summary>
+    public List<(NetworkTask Task, NetworkAddresses At)> Tasks { get; } = [];
+
+    /// <summary>The services, ordered by id.</summary>
+    public List<(NetworkService Service, NetworkAddresses At)> Services { get; } = [];
+
+    /// <summary>The balancers of other nodes, ordered by the id of the node.</summary>
+    public List<(NetworkHost Host, NetworkAddresses At)> OtherBalancers { get; } = [];
+
+    /// <summary>The tasks and containers that this node must connect.</summary>
+    public List<OverlayEndpoint> Endpoints { get; } = [];
+
+    /// <summary>The DNS servers whose queries the balancer handles for some containers.</summary>
+    public HashSet<IPAddress> CapturedDnsServers { get; } = [];
+
+    /// <summary>The tasks with ports that only this node publishes, and that lead through this network.</summary>
+    public List<LocalTask> TasksWithPorts { get; } = [];
+
+    /// <summary>
+    /// Whether the node must have the network now. Otherwise a node would have the network for published ports also while nothing is
+    /// published.
+    /// </summary>
+    public bool IsNeeded => Endpoints.Count > 0 || (IsIngress && Services.Exists(static s => s.Service.Ports.Count > 0));
+
+    /// <summary>The ranges in which this node's balancer has an address: at most one for IPv4 and one for IPv6.</summary>
+    public IPNetwork[] Subnets => field ??=
+        [.. definition.Network.GetSubnets().Where(s => Balancer.Any(s.Contains)).DistinctBy(static s => s.BaseAddress.AddressFamily)];
+
+    /// <summary>Checks whether a text can be the name of a service or task, also after <c>tasks.</c>.</summary>
+    private static bool IsDnsName(string text) => text.Length is > 0 and <= MaxNameLength && text != "." && DnsName.IsValid(text);
+
+    /// <summary>Parses addresses as in network attachments. Ignores invalid texts.</summary>
+    private static IReadOnlyList<IPAddress> Parse(IEnumerable<string> addresses) =>
+        [.. addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
+
     /// <summary>Creates the desired state.</summary>
-    /// <param name="name">The name of the network.</param>
     /// <returns>The network, without published ports.</returns>
-    public OverlayNetwork Create(string name)
+    public OverlayNetwork Create()
     {
-        var claims = new AddressClaims(_subnets);
-        IReadOnlyList<IPAddress> balancer = claims.Claim("balancer", input.Balancer);
+        // The name is also the name of a namespace, and the end of DNS names.
+        string name = IsDnsName(Name) && Name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or '.' or '-') ? Name : Id;
+        var claims = new AddressClaims(Subnets);
+        IReadOnlyList<IPAddress> balancer = claims.Claim("balancer", Balancer);
         AddTasks(claims);
         IReadOnlyList<OverlayService> services = CreateServices(claims);
-        foreach ((NetworkHost host, NetworkAddresses at) in input.OtherBalancers)
+        foreach ((NetworkHost host, NetworkAddresses at) in OtherBalancers)
         {
-            AddPeer(host.Id, claims.Claim($"node {host.Id}", NetworkInput.Parse(at.Addresses)));
+            AddPeer(host.Id, claims.Claim($"node {host.Id}", Parse(at.Addresses)));
         }
 
         IReadOnlyList<OverlayEndpoint> endpoints = CreateEndpoints(claims);
-        return new OverlayNetwork(name, input.Network.GetVxlanId(), _subnets, balancer)
+        return new OverlayNetwork(name, Network.GetVxlanId(), Subnets, balancer)
         {
             Mtu = GetMtu(),
-            IsEncrypted = input.Network.GetOption(NetworkObjects.EncryptedOption) is not null,
-            IsDirectReturn = input.Network.GetOption(NetworkObjects.DirectReturnOption) is not null,
+            IsEncrypted = Network.GetOption(NetworkObjects.EncryptedOption) is not null,
+            IsDirectReturn = Network.GetOption(NetworkObjects.DirectReturnOption) is not null,
 
             // The containers still reach all other ports of these servers.
-            HasUplink = endpoints.Any(static e => e.IsDefaultRoute) || (input.CapturedDnsServers.Count > 0 && !input.IsInternal),
+            HasUplink = endpoints.Any(static e => e.IsDefaultRoute) || (CapturedDnsServers.Count > 0 && !IsInternal),
             Endpoints = endpoints,
             Peers = _peers,
             Services = services,
             Names = CreateNames(services),
 
             // All services with published ports share this network. But a service must find only those that join one of its own networks.
-            HasNames = !input.IsIngress,
-            CapturedDnsServers = [.. input.CapturedDnsServers.OrderBy(static s => s.ToString(), StringComparer.Ordinal)],
+            HasNames = !IsIngress,
+            CapturedDnsServers = [.. CapturedDnsServers.OrderBy(static s => s.ToString(), StringComparer.Ordinal)],
         };
     }
 
     private void AddTasks(AddressClaims claims)
     {
-        _readyServices.UnionWith(input.Tasks.Where(t => IsReady(t.Task)).Select(static t => t.Task.ServiceId));
+        _readyServices.UnionWith(Tasks.Where(t => IsReady(t.Task)).Select(static t => t.Task.ServiceId));
 
         // An address can move from a task that stops to a new task.
-        foreach ((NetworkTask task, NetworkAddresses at) in input.Tasks.OrderBy(t => IsDraining(t.Task)))
+        foreach ((NetworkTask task, NetworkAddresses at) in Tasks.OrderBy(t => IsDraining(t.Task)))
         {
             bool isLocal = task.NodeId == settings.NodeId;
             if (isLocal)
@@ -99,7 +151,7 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
                 continue;
             }
 
-            IReadOnlyList<IPAddress> addresses = claims.Claim(isLocal ? Local : $"task {task.Id}", NetworkInput.Parse(at.Addresses));
+            IReadOnlyList<IPAddress> addresses = claims.Claim(isLocal ? Local : $"task {task.Id}", Parse(at.Addresses));
             if (addresses.Count == 0)
             {
                 continue;
@@ -135,23 +187,23 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
     {
         var services = new List<OverlayService>();
         var names = new HashSet<string>(StringComparer.OrdinalIgnoreCase);
-        foreach ((NetworkService service, NetworkAddresses at) in input.Services)
+        foreach ((NetworkService service, NetworkAddresses at) in Services)
         {
             _stacks[service.Id] = service.Stack;
 
             // A service can be removed and created again with the same name. For a moment, both can exist.
-            string name = NetworkInput.IsDnsName(service.Name) && names.Add(service.Name) ? service.Name : service.Id;
+            string name = IsDnsName(service.Name) && names.Add(service.Name) ? service.Name : service.Id;
             services.Add(new OverlayService(
                 name,
-                claims.Claim($"service {service.Id}", NetworkInput.Parse(at.Addresses)),
+                claims.Claim($"service {service.Id}", Parse(at.Addresses)),
                 _backends.GetValueOrDefault(service.Id) ?? (IReadOnlyList<OverlayBackend>)[])
             {
-                Aliases = [.. at.Aliases.Where(NetworkInput.IsDnsName).Distinct(StringComparer.OrdinalIgnoreCase)],
+                Aliases = [.. at.Aliases.Where(IsDnsName).Distinct(StringComparer.OrdinalIgnoreCase)],
                 Group = service.Stack,
             });
         }
 
-        foreach (LocalTask task in input.TasksWithPorts)
+        foreach (LocalTask task in TasksWithPorts)
         {
             IReadOnlyList<IPAddress> addresses = claims.Claim(Local, AddressesOf(task));
             services.Add(new OverlayService(task.Id, [], addresses.Count > 0 ? [new OverlayBackend(task.Id, addresses)] : []));
@@ -164,7 +216,7 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
     {
         var endpoints = new List<OverlayEndpoint>();
         var connected = new HashSet<IPAddress>();
-        foreach (OverlayEndpoint endpoint in input.Endpoints)
+        foreach (OverlayEndpoint endpoint in Endpoints)
         {
             // If a task has ended but its link still exists, its address can already belong to another task.
             IPAddress[] addresses = [.. claims.Claim(Local, endpoint.Addresses).Where(connected.Add)];
@@ -190,7 +242,7 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
             string[] own =
             [
                 .. aliases.Prepend(task.Hostname).Prepend(hasName ? "" : NameOf(task))
-                    .Where(n => NetworkInput.IsDnsName(n) && !taken.Contains(n)).Distinct(StringComparer.OrdinalIgnoreCase),
+                    .Where(n => IsDnsName(n) && !taken.Contains(n)).Distinct(StringComparer.OrdinalIgnoreCase),
             ];
             if (own.Length > 0)
             {
@@ -204,13 +256,13 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
     private int GetMtu()
     {
         // As in Docker Engines, the option contains the size of packets between the nodes.
-        int link = int.TryParse(input.Network.GetOption(NetworkObjects.MtuOption), NumberStyles.None, CultureInfo.InvariantCulture, out int requested)
+        int link = int.TryParse(Network.GetOption(NetworkObjects.MtuOption), NumberStyles.None, CultureInfo.InvariantCulture, out int requested)
             ? requested : settings.LinkMtu;
-        bool hasIPv6 = _subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6);
+        bool hasIPv6 = Subnets.Any(static s => s.BaseAddress.AddressFamily == AddressFamily.InterNetworkV6);
         return Math.Clamp(link - TunnelHeaders, hasIPv6 ? MinMtu + MaxMoreHeaders : MinMtu, MaxMtu);
     }
 
-    private IReadOnlyList<IPAddress> AddressesOf(LocalTask task) => task.Networks.First(n => n.Id == input.Id).Addresses;
+    private IReadOnlyList<IPAddress> AddressesOf(LocalTask task) => task.Networks.First(n => n.Id == Id).Addresses;
 
     private bool GetsConnections(NetworkTask task) =>
         IsReady(task) || (task.State == NetworkTaskState.Unreachable && !_readyServices.Contains(task.ServiceId));
@@ -220,5 +272,48 @@ internal sealed class NetworkMapping(NetworkInput input, NodeSettings settings, 
     private bool IsDraining(NetworkTask task) =>
         task.State is NetworkTaskState.Draining or NetworkTaskState.Drained || settings.StoppingTasks.Contains(task.Id);
 
-    private static string NameOf(NetworkTask task) => NetworkInput.IsDnsName(task.Name) ? task.Name : task.Id;
+    private static string NameOf(NetworkTask task) => IsDnsName(task.Name) ? task.Name : task.Id;
+}
+
+/// <summary>
+/// Assigns each address of a network to one owner. While an address moves from an old task to a new task, both can exist for a moment. Then
+/// only the first owner gets the address. Not thread-safe.
+/// </summary>
+/// <param name="subnets">The ranges of the network.</param>
+internal sealed class AddressClaims(IReadOnlyList<IPNetwork> subnets)
+{
+    private readonly Dictionary<IPAddress, string> _owners = [];
+
+    // Link addresses and marks contain only the last 31 or 32 bits of an IPv6 address.
+    private readonly Dictionary<uint, string> _endings = [];
+
+    /// <summary>Assigns addresses to an owner.</summary>
+    /// <param name="owner">The owner.</param>
+    /// <param name="addresses">The requested addresses.</param>
+    /// <returns>The addresses that belong to the owner now: at most one from each range, in the order of the ranges.</returns>
+    public IReadOnlyList<IPAddress> Claim(string owner, IReadOnlyCollection<IPAddress> addresses)
+    {
+        var claimed = new List<IPAddress>(subnets.Count);
+        foreach (IPNetwork subnet in subnets)
+        {
+            if (addresses.FirstOrDefault(subnet.Contains) is { } address && IsFree(owner, address))
+            {
+                _owners[address] = owner;
+                claimed.Add(address);
+            }
+        }
+
+        return claimed;
+    }
+
+    private bool IsFree(string owner, IPAddress address)
+    {
+        if (_owners.TryGetValue(address, out string? other))
+        {
+            return other == owner;
+        }
+
+        return address.AddressFamily == AddressFamily.InterNetwork
+            || _endings.TryAdd(BinaryPrimitives.ReadUInt32BigEndian(address.GetAddressBytes().AsSpan(12)) | 0x80000000, owner);
+    }
 }

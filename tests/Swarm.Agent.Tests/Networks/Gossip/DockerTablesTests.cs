@@ -5,6 +5,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Networking.Agent.Gossip;
 using Swarm.Networking.Gossip;
+using Swarm.Networking.Gossip.Wire;
 
 namespace Swarm.Networking.Agent.Tests.Gossip;
 
@@ -59,7 +60,7 @@ public sealed class DockerTablesTests
 
         (_, ServiceEndpointRecord[] endpoints) = Read(DockerTables.ToEntries("ours", content));
 
-        Assert.Equal([new ServiceEndpointPort("", 0, 80, 30000)], endpoints.Single().Ports);
+        Assert.Equal([new PortValue { TargetPort = 80, PublishedPort = 30000 }], endpoints.Single().Ports);
     }
 
     [Fact]

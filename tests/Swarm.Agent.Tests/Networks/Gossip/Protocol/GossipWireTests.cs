@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.NetworkInformation;
+using Swarm.Networking.Gossip.Wire;
 
 namespace Swarm.Networking.Gossip.Tests;
 
@@ -118,7 +119,7 @@ public sealed class GossipWireTests
         {
             ServiceName = "web",
             ServiceId = "s1",
-            Ports = [new ServiceEndpointPort("", 0, 80, 30000)],
+            Ports = [new PortValue { TargetPort = 80, PublishedPort = 30000 }],
             ServiceAliases = ["www"],
             Aliases = ["c1"],
         };

@@ -28,7 +28,7 @@ public sealed record ServiceEndpointRecord(string Name, IPAddress Address)
     /// <summary>
     /// The ports of the service that all nodes publish. Docker Engines set them only in the network for published ports. Default: none.
     /// </summary>
-    public IReadOnlyList<ServiceEndpointPort> Ports { get; init; } = [];
+    public IReadOnlyList<PortValue> Ports { get; init; } = [];
 
     /// <summary>More names of the service. Default: none.</summary>
     public IReadOnlyList<string> ServiceAliases { get; init; } = [];
@@ -53,8 +53,7 @@ public sealed record ServiceEndpointRecord(string Name, IPAddress Address)
                     ServiceId = endpoint.ServiceId,
                     ServiceName = endpoint.ServiceName,
                     VirtualAddress = IPAddress.TryParse(endpoint.VirtualAddress, out IPAddress? virtualAddress) ? virtualAddress : null,
-                    Ports = [.. endpoint.Ports.Where(static p => p.TargetPort <= ushort.MaxValue && p.PublishedPort <= ushort.MaxValue)
-                        .Select(static p => new ServiceEndpointPort(p.Name, p.Protocol, (ushort)p.TargetPort, (ushort)p.PublishedPort))],
+                    Ports = [.. endpoint.Ports],
                     ServiceAliases = [.. endpoint.ServiceAliases],
                     Aliases = [.. endpoint.Aliases],
                     IsDisabled = endpoint.IsDisabled,
@@ -75,16 +74,7 @@ public sealed record ServiceEndpointRecord(string Name, IPAddress Address)
         ServiceId = ServiceId,
         ServiceName = ServiceName,
         VirtualAddress = VirtualAddress?.ToString() ?? NoAddress,
-        Ports =
-        {
-            Ports.Select(static p => new PortValue
-            {
-                Name = p.Name,
-                Protocol = p.Protocol,
-                TargetPort = p.TargetPort,
-                PublishedPort = p.PublishedPort,
-            }),
-        },
+        Ports = { Ports },
         ServiceAliases = { ServiceAliases },
         Aliases = { Aliases },
         IsDisabled = IsDisabled,

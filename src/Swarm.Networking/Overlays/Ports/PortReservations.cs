@@ -6,14 +6,14 @@ using Swarm.Networking.Ipvs;
 namespace Swarm.Networking.Overlays;
 
 /// <summary>
-/// Reserves the published ports of the host. So other programs cannot use them, and conflicts with other programs are reported. The
-/// listeners for TCP use only IPv4. If a network has no IPv6, an IPv6 connection is refused, and the client tries IPv4 next. Not
-/// thread-safe.
+/// Reserves the published ports of the host. So other programs cannot use them, and conflicts with other programs are reported. The sockets
+/// transport nothing: see <see cref="PublishedPortForwarding"/>. The listeners for TCP use only IPv4. If a network has no IPv6, an IPv6
+/// connection is refused, and the client tries IPv4 next. Not thread-safe.
 /// </summary>
 internal sealed class HostPorts(NetworkNamespace host) : IDisposable
 {
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
-    private readonly Dictionary<(IpvsProtocol Protocol, ushort Port, IPAddress? Address), Socket> _reserved = [];
+    private readonly Dictionary<Listener, Socket> _reserved = [];
 
     /// <summary>The ports that the last call of <see cref="Reserve"/> could not reserve. Any thread can read this property.</summary>
     public IReadOnlyList<UnpublishedPort> Unpublished { get; private set; } = [];
@@ -22,63 +22,36 @@ internal sealed class HostPorts(NetworkNamespace host) : IDisposable
     /// <returns>The desired state without the ports that could not be reserved.</returns>
     public HostNetworks Reserve(HostNetworks desired, ICollection<Exception> failures)
     {
-        HashSet<(IpvsProtocol, ushort, IPAddress?)> ports =
-            [.. desired.Networks.SelectMany(static n => n.Ports).Select(static p => (p.Protocol, p.Port, p.HostAddress))];
+        HashSet<Listener> needed = [.. desired.Networks.SelectMany(static n => n.Ports).Select(static p => new Listener(p.Protocol, p.Port, p.HostAddress))];
         var unpublished = new List<UnpublishedPort>();
 
         // The tunnels need their port. Without it, the tasks of this host would lose their connections to all other hosts.
-        if (ports.RemoveWhere(p => p.Item1 == IpvsProtocol.Udp && p.Item2 == desired.TunnelPort) > 0)
+        var tunnels = new Listener(IpvsProtocol.Udp, desired.TunnelPort, null);
+        if (needed.RemoveWhere(l => l with { Address = null } == tunnels) > 0)
         {
-            Fail(IpvsProtocol.Udp, desired.TunnelPort, "the traffic between tasks uses it. Publish another port", null);
+            unpublished.Add(Fail(tunnels, "the traffic between tasks uses it. Publish another port", null, failures));
         }
 
-        foreach ((IpvsProtocol, ushort, IPAddress?) gone in _reserved.Keys.Except(ports).ToArray())
+        foreach (Listener gone in _reserved.Keys.Except(needed).ToArray())
         {
             _reserved.Remove(gone, out Socket? socket);
             socket!.Dispose();
         }
 
-        foreach ((IpvsProtocol protocol, ushort port, IPAddress? address) in ports.Where(p => !_reserved.ContainsKey(p)))
+        foreach (Listener listener in needed)
         {
-            try
+            if (!_reserved.ContainsKey(listener) && Open(listener, failures) is { } problem)
             {
-                Socket socket = host.Run(() => Bind(protocol, port, address));
-                _reserved.Add((protocol, port, address), socket);
-                if (protocol == IpvsProtocol.Tcp)
-                {
-                    _ = ResetConnectionsAsync(() => socket.AcceptAsync());
-                }
-            }
-            catch (SocketException e) when (e.SocketErrorCode is SocketError.ProtocolNotSupported or SocketError.SocketNotSupported)
-            {
-                // This host does not support the protocol, so other programs cannot use the port either.
-            }
-            catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressNotAvailable && address is not null)
-            {
-                // This host does not have the address now. The next call tries again.
-                unpublished.Add(new UnpublishedPort(protocol, port, ""));
-            }
-            catch (SocketException e)
-            {
-                bool isInUse = e.SocketErrorCode == SocketError.AddressAlreadyInUse;
-                Fail(protocol, port, isInUse ? "another program uses it. Stop that program, or publish another port" : e.Message, e);
+                unpublished.Add(problem);
             }
         }
 
         Unpublished = unpublished;
-        HashSet<(IpvsProtocol, ushort)> taken =
-            [.. unpublished.Where(static p => p.Reason.Length > 0).Select(static p => (p.Protocol, p.Port))];
+        HashSet<(IpvsProtocol, ushort)> taken = [.. unpublished.Where(static p => p.Reason.Length > 0).Select(static p => (p.Protocol, p.Port))];
         return taken.Count == 0 ? desired : desired with
         {
             Networks = [.. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] })],
         };
-
-        void Fail(IpvsProtocol protocol, ushort port, string reason, Exception? cause)
-        {
-            unpublished.Add(new UnpublishedPort(protocol, port, reason));
-            failures.Add(new IOException(
-                $"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause));
-        }
     }
 
     public void Dispose()
@@ -110,6 +83,42 @@ internal sealed class HostPorts(NetworkNamespace host) : IDisposable
                 await Task.Delay(AcceptRetryDelay, TimeProvider.System);
             }
         }
+    }
+
+    // Returns null if the port works.
+    private UnpublishedPort? Open(Listener listener, ICollection<Exception> failures)
+    {
+        try
+        {
+            Socket socket = host.Run(() => Bind(listener.Protocol, listener.Port, listener.Address));
+            _reserved.Add(listener, socket);
+            if (listener.Protocol == IpvsProtocol.Tcp)
+            {
+                _ = ResetConnectionsAsync(() => socket.AcceptAsync());
+            }
+
+            return null;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode switch
+            {
+                // This host does not support the protocol, so other programs cannot use the port either.
+                SocketError.ProtocolNotSupported or SocketError.SocketNotSupported => null,
+
+                // This host does not have the address now. The next call tries again.
+                SocketError.AddressNotAvailable when listener.Address is not null => new UnpublishedPort(listener.Protocol, listener.Port, ""),
+                SocketError.AddressAlreadyInUse => Fail(listener, "another program uses it. Stop that program, or publish another port", e, failures),
+                _ => Fail(listener, e.Message, e, failures),
+            };
+        }
+    }
+
+    private static UnpublishedPort Fail(Listener listener, string reason, Exception? cause, ICollection<Exception> failures)
+    {
+        failures.Add(new IOException(
+            $"Port {listener.Port}/{listener.Protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause));
+        return new UnpublishedPort(listener.Protocol, listener.Port, reason);
     }
 
     private static Socket Bind(IpvsProtocol protocol, ushort port, IPAddress? address)
@@ -146,4 +155,6 @@ internal sealed class HostPorts(NetworkNamespace host) : IDisposable
     }
 
     private static AddressFamily Family => Socket.OSSupportsIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
+
+    private readonly record struct Listener(IpvsProtocol Protocol, ushort Port, IPAddress? Address);
 }

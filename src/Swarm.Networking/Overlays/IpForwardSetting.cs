@@ -61,7 +61,7 @@ internal sealed class HostForwarding(ManagedNamespaces namespaces)
         return changes;
     }
 
-    private static bool IsNeeded(HostNetworks desired, bool isIPv6) => desired.Networks.Any(n => (n.HasUplink || n.Ports.Count > 0)
+    private static bool IsNeeded(HostNetworks desired, bool isIPv6) => desired.Networks.Any(n => n.IsLinkedToHost
         && n.BalancerAddresses.Any(a => a.AddressFamily == AddressFamily.InterNetworkV6 == isIPv6));
 
     private bool IsOurs(HostNetworks desired, bool isIPv6)

@@ -8,13 +8,13 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Networking.Tests.Overlays;
 
 /// <summary>Tests which published ports a host reserves.</summary>
-public sealed class HostPortsTests
+public sealed class PortReservationsTests
 {
     [Fact]
     public void Reserve_PortOfTheTunnels_StaysFreeForTheTunnels()
     {
         using NetworkNamespace host = NetworkNamespace.Create();
-        using var ports = new HostPorts(host);
+        using var ports = new PortReservations(host);
         var failures = new List<Exception>();
         var network = new OverlayNetwork("ingress", 4096, [IPNetwork.Parse("10.0.0.0/24")], [IPAddress.Parse("10.0.0.2")])
         {
@@ -39,7 +39,7 @@ public sealed class HostPortsTests
         {
             links.Apply(static b => b.SetLink(1, new LinkSettings { IsUp = true }));
         }
-        using var ports = new HostPorts(host);
+        using var ports = new PortReservations(host);
         var failures = new List<Exception>();
         var network = new OverlayNetwork("ingress", 4096, [IPNetwork.Parse("10.0.0.0/24")], [IPAddress.Parse("10.0.0.2")])
         {
@@ -63,7 +63,7 @@ public sealed class HostPortsTests
         await client.ConnectAsync(listener.LocalEndPoint!, TestContext.Current.CancellationToken);
         int calls = 0;
 
-        await HostPorts.ResetConnectionsAsync(() => ++calls switch
+        await PortReservations.ResetConnectionsAsync(() => ++calls switch
         {
             1 => throw new SocketException((int)SocketError.TooManyOpenSockets),
             2 => listener.AcceptAsync(),

@@ -8,7 +8,7 @@ using Swarm.Networking.State;
 namespace Swarm.Networking.Tests.Overlays;
 
 /// <summary>Tests which packets a host with overlay networks forwards.</summary>
-public sealed class HostForwardingTests : IDisposable
+public sealed class IpForwardSettingTests : IDisposable
 {
     private static readonly HostNetworks Desired = new(IPAddress.Parse("10.77.1.1"),
     [
