@@ -2,9 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Networking;
-using Swarm.Networking.Ipsec;
 using Swarm.Networking.Ipvs;
-using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
 
@@ -32,24 +30,16 @@ internal static class Doctor
             return false;
         }
 
-        using NetworkNamespace trial = NetworkNamespace.Create();
-        using LinkClient links = trial.Run(static () => new LinkClient());
-        Check("VXLAN", true, Try(() => links.Apply(static b => b.AddLink("vx0", new VxlanLink(1))), "this kernel has no module vxlan"));
-        Check("bridges", true, Try(() => links.Apply(static b => b.AddLink("br0", new BridgeLink())), "this kernel has no module bridge"));
-        Check("pairs of links", true, Try(() => links.Apply(static b => b.AddLink("a", new VethLink("b"))), "this kernel has no module veth"));
+        using var trial = new KernelTrial();
+        Check("VXLAN", true, Try(() => trial.AddTunnel("vx0"), "this kernel has no module vxlan"));
+        Check("bridges", true, Try(() => trial.AddBridge("br0"), "this kernel has no module bridge"));
+        Check("pairs of links", true, Try(() => trial.AddPair("a", "b"), "this kernel has no module veth"));
 
         NetworkingCapabilities found = NetworkingCapabilities.Probe();
         Check("packet filter", true, found.Balancer is null ? "install nftables or iptables: apt-get install nftables iptables" : null);
         Check("IPVS", false, found.Ipvs == IpvsSupport.Available
             ? null : $"this kernel has no module ip_vs. {found.Balancer} is used instead, and direct return is not available");
-        Check("encryption", false, Try(
-            () => trial.Run(static () =>
-            {
-                using var ipsec = new IpsecClient();
-                var own = IPAddress.Parse("192.0.2.1");
-                ipsec.Apply(b => b.Add(new SecurityAssociation(own, IPAddress.Parse("192.0.2.2"), 256, 1, new EspKey(new byte[16], 1))));
-            }),
-            "this kernel has no module esp4, or lacks its ciphers"));
+        Check("encryption", false, Try(trial.AddEncryption, "this kernel has no module esp4, or lacks its ciphers"));
         Check($"UDP port {TunnelPort}", true, Try(
             static () =>
             {

@@ -22,7 +22,7 @@ public sealed class ConntrackClient : IDisposable
     /// </summary>
     /// <returns>The connections in the network namespace.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
-    public IReadOnlyList<TrackedConnection> GetConnections()
+    internal IReadOnlyList<TrackedConnection> GetConnections()
     {
         var list = new List<TrackedConnection>();
         lock (_gate)

@@ -7,7 +7,7 @@ namespace Swarm.Networking.Dns;
 /// Reads a DNS message (RFC 1035 §4) with at most one question (RFC 9619). Does not copy the message and does not allocate.
 /// <see cref="DnsWriter"/> writes messages.
 /// </summary>
-public readonly ref struct DnsMessage
+internal readonly ref struct DnsMessage
 {
     /// <summary>The size in bytes that every UDP receiver accepts (RFC 1035 §2.3.4).</summary>
     public const int MinUdpBytes = 512;
@@ -110,4 +110,79 @@ public readonly ref struct DnsMessage
 
     // The default value of this struct has no bytes. All its properties are 0 or empty.
     private ushort At(int offset) => _bytes.IsEmpty ? (ushort)0 : BinaryPrimitives.ReadUInt16BigEndian(_bytes[offset..]);
+}
+
+/// <summary>The flags in the header of a DNS message (RFC 1035 §4.1.1, RFC 4035 §3).</summary>
+[Flags]
+internal enum DnsFlags : ushort
+{
+    /// <summary>No flags: a query that does not request recursion.</summary>
+    None = 0,
+
+    /// <summary>The sender accepts records whose signatures were not checked (CD).</summary>
+    CheckingDisabled = 0x0010,
+
+    /// <summary>The sender checked the signatures (AD).</summary>
+    AuthenticData = 0x0020,
+
+    /// <summary>The server can ask other servers (RA).</summary>
+    RecursionAvailable = 0x0080,
+
+    /// <summary>The client requests that the server asks other servers if necessary (RD).</summary>
+    RecursionDesired = 0x0100,
+
+    /// <summary>The response was too long and is incomplete. Repeat the query over TCP (TC).</summary>
+    Truncated = 0x0200,
+
+    /// <summary>The server is responsible for the name (AA).</summary>
+    Authoritative = 0x0400,
+
+    /// <summary>The message is a response, not a query (QR).</summary>
+    Response = 0x8000,
+}
+
+/// <summary>The question of a DNS message.</summary>
+internal readonly ref struct DnsQuestion
+{
+    /// <summary>The class of all records on the internet. The other classes are historical (RFC 1035 §3.2.4).</summary>
+    internal const ushort Internet = 1;
+
+    /// <summary>Matches records of any class.</summary>
+    internal const ushort AnyClass = 255;
+
+    private DnsQuestion(DnsName name, DnsRecordType type, ushort classOfName, ReadOnlySpan<byte> bytes)
+    {
+        Name = name;
+        Type = type;
+        Class = classOfName;
+        Bytes = bytes;
+    }
+
+    /// <summary>The requested name.</summary>
+    public DnsName Name { get; }
+
+    /// <summary>The requested type of records.</summary>
+    public DnsRecordType Type { get; }
+
+    /// <summary>The requested class of records. 1 is the internet.</summary>
+    public ushort Class { get; }
+
+    /// <summary>The encoded question.</summary>
+    internal ReadOnlySpan<byte> Bytes { get; }
+
+    internal static bool TryRead(ReadOnlySpan<byte> message, scoped ref int offset, out DnsQuestion question)
+    {
+        int start = offset;
+        if (!DnsName.TryRead(message, ref offset, out DnsName name) || message.Length - offset < 4)
+        {
+            question = default;
+            return false;
+        }
+
+        ReadOnlySpan<byte> rest = message[offset..];
+        offset += 4;
+        question = new DnsQuestion(
+            name, (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(rest), BinaryPrimitives.ReadUInt16BigEndian(rest[2..]), message[start..offset]);
+        return true;
+    }
 }

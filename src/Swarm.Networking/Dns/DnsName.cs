@@ -7,7 +7,7 @@ namespace Swarm.Networking.Dns;
 /// A name inside a DNS message. Its parts can be at different positions of the message. Reading and comparing do not copy them. The
 /// comparison ignores the case of ASCII letters (RFC 4343).
 /// </summary>
-public readonly ref struct DnsName
+internal readonly ref struct DnsName
 {
     /// <summary>
     /// The maximum length of a name in bytes: the length and text of each label, and a zero at the end (RFC 1035 §2.3.4).
@@ -170,7 +170,6 @@ public readonly ref struct DnsName
     /// <summary>Converts a name to bytes, with a zero at the end.</summary>
     internal static byte[] Encode(string text)
     {
-        ArgumentNullException.ThrowIfNull(text);
         return TryEncode(text) ?? throw new ArgumentException(
             $"'{text}' is not a valid DNS name. Use labels of 1 to 63 visible ASCII characters, separated by dots, up to 253 characters in total.",
             nameof(text));

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
+using System.Text;
 
 namespace Swarm.Networking.Dns;
 
@@ -113,5 +116,79 @@ public sealed class DnsNetwork
         return length == 4
             ? string.Create(CultureInfo.InvariantCulture, $"{bytes[3]}.{bytes[2]}.{bytes[1]}.{bytes[0]}.in-addr.arpa")
             : string.Join('.', Convert.ToHexStringLower(bytes).Reverse()) + ".ip6.arpa";
+    }
+}
+
+/// <summary>The addresses that a name resolves to, in the format of DNS records.</summary>
+/// <param name="IPv4">All IPv4 addresses, 4 bytes each.</param>
+/// <param name="IPv6">All IPv6 addresses, 16 bytes each.</param>
+/// <param name="Target">For a reverse lookup, the name of the address. Otherwise empty.</param>
+internal sealed record DnsAddresses(byte[] IPv4, byte[] IPv6, byte[] Target)
+{
+    public static readonly DnsAddresses None = new([], [], []);
+
+    /// <summary>Converts addresses to bytes.</summary>
+    public static DnsAddresses Create(IReadOnlyCollection<IPAddress> addresses)
+    {
+        int ipv6Count = addresses.Count(static a => a.AddressFamily == AddressFamily.InterNetworkV6);
+        byte[] ipv4 = new byte[(addresses.Count - ipv6Count) * 4], ipv6 = new byte[ipv6Count * 16];
+        int ipv4Length = 0, ipv6Length = 0;
+        foreach (IPAddress address in addresses)
+        {
+            _ = address.AddressFamily == AddressFamily.InterNetworkV6
+                ? address.TryWriteBytes(ipv6.AsSpan(ipv6Length), out int written) && (ipv6Length += written) > 0
+                : address.TryWriteBytes(ipv4.AsSpan(ipv4Length), out written) && (ipv4Length += written) > 0;
+        }
+
+        return addresses.Count == 0 ? None : new DnsAddresses(ipv4, ipv6, []);
+    }
+
+    /// <summary>Combines two sets of addresses and removes duplicates.</summary>
+    public DnsAddresses Union(DnsAddresses others) => ReferenceEquals(this, others)
+        ? this
+        : Create([.. All().Union(others.All())]) with { Target = Target };
+
+    private IEnumerable<IPAddress> All() => IPv4.Chunk(4).Concat(IPv6.Chunk(16)).Select(static b => new IPAddress(b));
+}
+
+/// <summary>
+/// Compares encoded names and ignores the case of letters. The length of a label is at most 63, so its byte is never mistaken for a letter.
+/// </summary>
+internal sealed class DnsNameComparer : IEqualityComparer<byte[]>, IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
+{
+    public static readonly DnsNameComparer Instance = new();
+
+    private const ulong Odd = 0x9E3779B97F4A7C15;
+    private const ulong LowerCase = 0x2020202020202020;
+
+    public byte[] Create(ReadOnlySpan<byte> alternate) => alternate.ToArray();
+
+    public bool Equals(byte[]? x, byte[]? y) => Ascii.EqualsIgnoreCase(x, y);
+
+    public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => Ascii.EqualsIgnoreCase(alternate, other);
+
+    public int GetHashCode(byte[] obj) => GetHashCode((ReadOnlySpan<byte>)obj);
+
+    public int GetHashCode(ReadOnlySpan<byte> alternate)
+    {
+        ulong hash = (ulong)alternate.Length;
+        for (; alternate.Length >= sizeof(ulong); alternate = alternate[sizeof(ulong)..])
+        {
+            hash = Mix(hash ^ (BinaryPrimitives.ReadUInt64LittleEndian(alternate) | LowerCase));
+        }
+
+        ulong last = 0;
+        foreach (byte b in alternate)
+        {
+            last = (last << 8) | b | 0x20;
+        }
+
+        return (int)(Mix(hash ^ last) >> 32);
+    }
+
+    private static ulong Mix(ulong value)
+    {
+        value *= Odd;
+        return value ^ (value >> 32);
     }
 }

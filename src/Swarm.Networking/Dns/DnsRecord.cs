@@ -6,7 +6,7 @@ using System.Net;
 namespace Swarm.Networking.Dns;
 
 /// <summary>One record of a DNS message. Reading it does not copy the message.</summary>
-public readonly ref struct DnsRecord
+internal readonly ref struct DnsRecord
 {
     private const int FixedBytes = 10;
     private readonly ReadOnlySpan<byte> _message;
@@ -82,4 +82,73 @@ public readonly ref struct DnsRecord
         offset += FixedBytes + length;
         return true;
     }
+}
+
+/// <summary>The type of a DNS record. Other numbers of the IANA registry "DNS parameters" are also allowed.</summary>
+internal enum DnsRecordType : ushort
+{
+    /// <summary>No type. Records never have this value.</summary>
+    None = 0,
+
+    /// <summary>An IPv4 address.</summary>
+    A = 1,
+
+    /// <summary>A name server.</summary>
+    NS = 2,
+
+    /// <summary>An alias for another name (CNAME).</summary>
+    Cname = 5,
+
+    /// <summary>The name of an address, for reverse lookup (PTR).</summary>
+    DomainPointer = 12,
+
+    /// <summary>Text.</summary>
+    Txt = 16,
+
+    /// <summary>An IPv6 address.</summary>
+    Aaaa = 28,
+
+    /// <summary>Properties of the sender, such as its maximum UDP size (EDNS, RFC 6891).</summary>
+    Opt = 41,
+
+    /// <summary>Requests records of all types.</summary>
+    Any = 255,
+}
+
+/// <summary>The records of one section of a message, for <c>foreach</c>.</summary>
+internal ref struct DnsRecords
+{
+    private readonly ReadOnlySpan<byte> _message;
+    private int _next;
+    private int _remaining;
+    private DnsRecord _current;
+
+    internal DnsRecords(ReadOnlySpan<byte> message, int start, int count)
+    {
+        _message = message;
+        (_next, _remaining) = (start, count);
+    }
+
+    /// <summary>The current record.</summary>
+    public readonly DnsRecord Current => _current;
+
+    /// <summary>The number of remaining records.</summary>
+    public readonly int Count => _remaining;
+
+    /// <summary>Moves to the next record.</summary>
+    /// <returns>False if there are no more records.</returns>
+    public bool MoveNext()
+    {
+        if (_remaining == 0 || !DnsRecord.TryRead(_message, ref _next, out _current))
+        {
+            return false;
+        }
+
+        _remaining--;
+        return true;
+    }
+
+    /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
+    /// <returns>This instance.</returns>
+    public readonly DnsRecords GetEnumerator() => this;
 }

@@ -102,7 +102,7 @@ public sealed class DnsServer : IAsyncDisposable
     public IPEndPoint TcpEndPoint { get; }
 
     /// <summary>The number of queries and errors since the server was created.</summary>
-    public DnsStatistics Statistics => _responder.Counters.Read();
+    internal DnsStatistics Statistics => _responder.Counters.Read();
 
     /// <summary>
     /// The last error of a socket, including connections to upstream servers. Null if there was no error. The server continues after

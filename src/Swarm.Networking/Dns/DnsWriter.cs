@@ -8,7 +8,7 @@ namespace Swarm.Networking.Dns;
 /// Writes a DNS message into a buffer without allocating memory: first the question, then the answers, then EDNS. If a name was written
 /// before, a pointer replaces it (RFC 1035 §4.1.4). If something does not fit into the buffer, the method writes nothing and returns false.
 /// </summary>
-public ref struct DnsWriter
+internal ref struct DnsWriter
 {
     /// <summary>The length in bytes of the record that <see cref="TryAddEdns"/> writes.</summary>
     internal const int EdnsBytes = 11;

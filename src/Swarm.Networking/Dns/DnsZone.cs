@@ -10,7 +10,7 @@ namespace Swarm.Networking.Dns;
 public sealed class DnsZone
 {
     /// <summary>The minimum size of the response buffer in bytes.</summary>
-    public const int MinResponseBytes = DnsMessage.MinUdpBytes;
+    internal const int MinResponseBytes = DnsMessage.MinUdpBytes;
 
     // The types from 249 to 254 request a complete zone or similar operations (RFC 6895 §3.1). They are not supported.
     private const DnsRecordType FirstMeta = (DnsRecordType)249;
@@ -55,7 +55,7 @@ public sealed class DnsZone
     /// <param name="length">The length of the response in bytes. 0 if there is no response.</param>
     /// <returns>Whether a response was written, and if not, what to do.</returns>
     /// <exception cref="ArgumentException">The buffer for the response is too small.</exception>
-    public DnsResult WriteResponse(ReadOnlySpan<byte> query, Span<byte> response, bool isStream, ulong rotation, out int length)
+    internal DnsResult WriteResponse(ReadOnlySpan<byte> query, Span<byte> response, bool isStream, ulong rotation, out int length)
     {
         length = 0;
         if (response.Length < MinResponseBytes)

@@ -8,7 +8,7 @@ namespace Swarm.Networking.Ipsec;
 /// Changes of associations and policies. <see cref="IpsecClient.Apply(IpsecBatch)"/> sends them together. A batch is not a transaction: the
 /// kernel processes the changes in order, and continues after a rejected change. Not thread-safe.
 /// </summary>
-public sealed class IpsecBatch
+internal sealed class IpsecBatch
 {
     private const int ProtocolNotSupported = 93;
 
@@ -38,7 +38,6 @@ public sealed class IpsecBatch
     /// <exception cref="ArgumentException">The association has no key, or one of its other settings is out of range.</exception>
     public IpsecBatch Add(SecurityAssociation association)
     {
-        ArgumentNullException.ThrowIfNull(association);
         if (association is not { Key: not null, ReplayWindow: >= 0 and <= 4096, IcvBytes: 8 or 12 or 16 })
         {
             throw new ArgumentException("it needs a key, a replay window of 0 to 4096, and an integrity check value of 8, 12 or 16 bytes", nameof(association));
@@ -57,7 +56,6 @@ public sealed class IpsecBatch
     /// <returns>This batch.</returns>
     public IpsecBatch Remove(SecurityAssociation association)
     {
-        ArgumentNullException.ThrowIfNull(association);
         Begin(Message.DeleteAssociation, "remove the security association", TextOf(association));
         PutId(Messages, association);
         Messages.End();
@@ -69,7 +67,6 @@ public sealed class IpsecBatch
     /// <returns>This batch.</returns>
     public IpsecBatch Set(IpsecPolicy policy)
     {
-        ArgumentNullException.ThrowIfNull(policy);
         Begin(Message.UpdatePolicy, "set the IPsec policy", TextOf(policy));
         Put(Messages, policy);
         Messages.End();
@@ -83,7 +80,6 @@ public sealed class IpsecBatch
     /// <returns>This batch.</returns>
     public IpsecBatch Remove(IpsecPolicy policy)
     {
-        ArgumentNullException.ThrowIfNull(policy);
         Begin(Message.DeletePolicy, "remove the IPsec policy", TextOf(policy));
         PutId(Messages, policy);
         Messages.End();

@@ -7,10 +7,8 @@ namespace Swarm.Networking.Ipsec;
 /// Manages IPsec in one network namespace, for ESP in transport mode, like the tool <c>ip xfrm</c>. The client uses the network namespace
 /// of the thread that creates it (see <see cref="NetworkNamespace.Run{T}"/>). Needs CAP_NET_ADMIN in this namespace. Thread-safe.
 /// </summary>
-public sealed class IpsecClient : IDisposable
+internal sealed class IpsecClient : IDisposable
 {
-    // If a list changes while it is read, it is read again. After this number of attempts, the last result is used.
-    private const int MaxReads = 20;
     private readonly Lock _gate = new();
     private readonly NetlinkSocket _socket = new(NetlinkProtocol.Xfrm);
     private readonly NetlinkBatch _request = new();
@@ -22,7 +20,6 @@ public sealed class IpsecClient : IDisposable
     /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
     public void Apply(IpsecBatch batch, ICollection<NetlinkFailure> failures)
     {
-        ArgumentNullException.ThrowIfNull(batch);
         lock (_gate)
         {
             _socket.Execute(batch.Messages, failures);
@@ -49,7 +46,6 @@ public sealed class IpsecClient : IDisposable
     /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
     public void Apply(Func<IpsecBatch, IpsecBatch> fill)
     {
-        ArgumentNullException.ThrowIfNull(fill);
         lock (_gate)
         {
             _single.Clear();
@@ -88,22 +84,12 @@ public sealed class IpsecClient : IDisposable
 
     private List<T> List<T>(string operation, IpsecWire.Message type, NetlinkHandler<List<T>> handler)
     {
-        var list = new List<T>();
         lock (_gate)
         {
             // Other requests of this type have a fixed header. A request for a list must not have it.
             _request.Clear();
             _request.Begin((ushort)type, NetlinkFlags.Dump).End();
-            for (int reads = 0; reads < MaxReads; reads++)
-            {
-                list.Clear();
-                if (_socket.Read(_request, operation, list, handler))
-                {
-                    break;
-                }
-            }
+            return _socket.ReadList(_request, operation, handler);
         }
-
-        return list;
     }
 }

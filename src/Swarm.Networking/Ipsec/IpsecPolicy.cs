@@ -12,7 +12,7 @@ namespace Swarm.Networking.Ipsec;
 /// <param name="Direction">The direction of the packets.</param>
 /// <param name="Source">The source addresses of the packets.</param>
 /// <param name="Destination">The destination addresses of the packets, with the same address family.</param>
-public sealed record IpsecPolicy(IpsecDirection Direction, IPNetwork Source, IPNetwork Destination)
+internal sealed record IpsecPolicy(IpsecDirection Direction, IPNetwork Source, IPNetwork Destination)
 {
     /// <summary>Selects packets with this protocol. Default: 0, which means all protocols.</summary>
     public ProtocolType Protocol { get; init; }
@@ -46,3 +46,34 @@ public sealed record IpsecPolicy(IpsecDirection Direction, IPNetwork Source, IPN
     /// <summary>The properties that identify a policy. A new policy replaces the existing policy with the same identity.</summary>
     internal IpsecPolicy Identity => this with { Priority = 0, Template = null, Blocks = false };
 }
+
+/// <summary>The packets that a policy applies to (<c>linux/xfrm.h</c>).</summary>
+internal enum IpsecDirection
+{
+    /// <summary>Packets to this host. They are accepted only if they were protected as the policy requires.</summary>
+    In = 0,
+
+    /// <summary>Packets from this host. They are protected as the policy requires.</summary>
+    Out = 1,
+
+    /// <summary>Packets that this host forwards.</summary>
+    Forward = 2,
+}
+
+/// <summary>Selects packets by their mark. The default value selects all packets.</summary>
+/// <param name="Value">The required value of the compared bits.</param>
+/// <param name="Mask">The bits that are compared.</param>
+internal readonly record struct IpsecMark(uint Value, uint Mask)
+{
+    /// <summary>Selects packets with exactly one mark.</summary>
+    /// <param name="value">The mark.</param>
+    /// <returns>A value that compares all bits.</returns>
+    public static IpsecMark Exactly(uint value) => new(value, uint.MaxValue);
+}
+
+/// <summary>Selects the association that a policy uses: an association for ESP in transport mode.</summary>
+/// <param name="Source">The source of the association.</param>
+/// <param name="Destination">The destination of the association.</param>
+/// <param name="RequestId">The request id of the association.</param>
+/// <param name="Spi">The SPI of the association. 0 for any SPI.</param>
+internal sealed record IpsecTemplate(IPAddress Source, IPAddress Destination, uint RequestId, uint Spi = 0);

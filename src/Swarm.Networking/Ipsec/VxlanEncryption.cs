@@ -32,7 +32,7 @@ namespace Swarm.Networking.Ipsec;
 /// <param name="Host">The address of this host, as the other hosts know it.</param>
 /// <param name="Peers">The addresses of the other hosts, with the same address family.</param>
 /// <param name="Keys">The keys. The first key encrypts. All keys decrypt. Without keys, packets that must be encrypted are dropped.</param>
-public sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAddress> Peers, IReadOnlyList<VxlanKey> Keys)
+internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAddress> Peers, IReadOnlyList<VxlanKey> Keys)
 {
     /// <summary>
     /// The number of bytes by which the MTU of an encrypted tunnel must be smaller, so that its packets are not split. Applies to links
@@ -67,8 +67,6 @@ public sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAddre
     /// <returns>The SPI, which is the same on both hosts.</returns>
     public static uint GetSpi(IPAddress source, IPAddress destination, uint tag)
     {
-        ArgumentNullException.ThrowIfNull(source);
-        ArgumentNullException.ThrowIfNull(destination);
         Span<byte> text = stackalloc byte[36];
         source.MapToIPv6().TryWriteBytes(text, out _);
         BinaryPrimitives.WriteUInt32BigEndian(text[16..], tag);
@@ -191,7 +189,6 @@ public sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAddre
     /// <exception cref="NetlinkException">The first rejected change and the reason. The other changes were applied.</exception>
     public int Apply(IpsecClient client)
     {
-        ArgumentNullException.ThrowIfNull(client);
         return Apply(client, GetChanges(client.GetAssociations(), client.GetPolicies()));
     }
 
@@ -204,7 +201,6 @@ public sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAddre
     /// <exception cref="NetlinkException">The first rejected change and the reason. The other changes were applied.</exception>
     public int Clear(IpsecClient client)
     {
-        ArgumentNullException.ThrowIfNull(client);
         return Apply(client, Changes(client.GetAssociations(), [], client.GetPolicies(), []));
     }
 

@@ -79,7 +79,7 @@ public sealed class IpvsBatch
     /// <summary>Describes a change for an error message that starts with "cannot".</summary>
     /// <param name="index">The position of the change in this batch, from 0.</param>
     /// <returns>The operation and the object that it changes.</returns>
-    public (string Operation, string Target) Describe(int index)
+    internal (string Operation, string Target) Describe(int index)
     {
         Change change = _changes[index];
         string verb = change.Command switch

@@ -12,8 +12,6 @@ namespace Swarm.Networking.Ipvs;
 /// </summary>
 public sealed class IpvsClient : IDisposable
 {
-    // If a list changes while it is read, it is read again. After this number of attempts, the last result is used.
-    private const int MaxReads = 20;
     private readonly Lock _gate = new();
     private readonly NetlinkSocket _socket;
     private readonly NetworkNamespace _namespace;
@@ -71,7 +69,7 @@ public sealed class IpvsClient : IDisposable
     /// <param name="batch">The changes. The batch can be used again.</param>
     /// <param name="failures">Receives the rejected changes, in order. <see cref="IpvsBatch.Describe"/> describes them.</param>
     /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
-    public void Apply(IpvsBatch batch, ICollection<NetlinkFailure> failures)
+    internal void Apply(IpvsBatch batch, ICollection<NetlinkFailure> failures)
     {
         ArgumentNullException.ThrowIfNull(batch);
         lock (_gate)
@@ -89,8 +87,7 @@ public sealed class IpvsClient : IDisposable
         Apply(batch, failures);
         if (failures.Count > 0)
         {
-            (string operation, string target) = batch.Describe(failures[0].Index);
-            throw new NetlinkException(failures[0].Errno, operation, target, failures[0].Detail);
+            throw failures[0].ToException(batch.Describe(failures[0].Index));
         }
     }
 
@@ -284,27 +281,17 @@ public sealed class IpvsClient : IDisposable
 
     private List<T> List<T>(string operation, IpvsWire.Command command, IpvsServiceKey? service, NetlinkHandler<List<T>> handler)
     {
-        var list = new List<T>();
         lock (_gate)
         {
-            for (int reads = 0; reads < MaxReads; reads++)
+            Begin(command, NetlinkFlags.Dump);
+            if (service is { } key)
             {
-                list.Clear();
-                Begin(command, NetlinkFlags.Dump);
-                if (service is { } key)
-                {
-                    IpvsWire.Put(_request, key);
-                }
-
-                _request.End();
-                if (_socket.Read(_request, operation, list, handler))
-                {
-                    break;
-                }
+                IpvsWire.Put(_request, key);
             }
-        }
 
-        return list;
+            _request.End();
+            return _socket.ReadList(_request, operation, handler);
+        }
     }
 
     // Reads a response in which all attributes are 32-bit numbers. The index in the result is the type of the attribute.

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using System.Net.NetworkInformation;
 
 namespace Swarm.Networking.Links;
@@ -11,7 +12,7 @@ namespace Swarm.Networking.Links;
 /// <param name="Mtu">The largest packet in bytes.</param>
 /// <param name="Address">The link address (MAC address). Null if the link has none.</param>
 /// <param name="Master">The index of the bridge if the link is a port of a bridge. Otherwise 0.</param>
-public sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mtu, PhysicalAddress? Address, int Master)
+internal sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mtu, PhysicalAddress? Address, int Master)
 {
     /// <summary>The group number. 0 is the default group.</summary>
     public int Group { get; init; }
@@ -19,3 +20,29 @@ public sealed record Link(int Index, string Name, string Kind, bool IsUp, int Mt
     /// <summary>The settings of a VXLAN link. Null for other links.</summary>
     public VxlanLink? Tunnel { get; init; }
 }
+
+/// <summary>An IP address of a link.</summary>
+/// <param name="Link">The index of the link.</param>
+/// <param name="Address">The address.</param>
+/// <param name="PrefixLength">The number of leading bits that belong to the network.</param>
+internal readonly record struct LinkAddress(int Link, IPAddress Address, int PrefixLength);
+
+/// <summary>A route in the main table.</summary>
+/// <param name="Destination">The destination network. <c>0.0.0.0/0</c> or <c>::/0</c> is the default route.</param>
+/// <param name="Gateway">The next router. Null if the destination is directly connected to the link.</param>
+/// <param name="Link">The index of the link. 0 selects the link of the gateway.</param>
+internal readonly record struct Route(IPNetwork Destination, IPAddress? Gateway, int Link);
+
+/// <summary>A permanent neighbour entry: it assigns a link address to an IP address.</summary>
+/// <param name="Link">The index of the link.</param>
+/// <param name="Address">The IP address.</param>
+/// <param name="LinkAddress">The link address (MAC address).</param>
+internal readonly record struct Neighbour(int Link, IPAddress Address, PhysicalAddress LinkAddress);
+
+/// <summary>
+/// A permanent forwarding entry of a VXLAN link (<c>bridge fdb</c>): it assigns a link address to a host at the other end of the tunnel.
+/// </summary>
+/// <param name="Link">The index of the VXLAN link.</param>
+/// <param name="LinkAddress">The link address (MAC address).</param>
+/// <param name="Remote">The IP address of the host.</param>
+internal readonly record struct FdbEntry(int Link, PhysicalAddress LinkAddress, IPAddress Remote);

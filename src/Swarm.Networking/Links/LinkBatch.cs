@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
+using System.Net.NetworkInformation;
 using Swarm.Networking.Netlink;
 using static Swarm.Networking.Links.LinkWire;
 
@@ -9,7 +10,7 @@ namespace Swarm.Networking.Links;
 /// Changes of links, addresses, routes and neighbours. <see cref="LinkClient.Apply(LinkBatch)"/> sends them together. A batch is not a
 /// transaction: the kernel processes the changes in order, and continues after a rejected change. Not thread-safe.
 /// </summary>
-public sealed class LinkBatch
+internal sealed class LinkBatch
 {
     private const NetlinkFlags New = NetlinkFlags.Create | NetlinkFlags.Exclusive;
     private const NetlinkFlags Put = NetlinkFlags.Create | NetlinkFlags.Replace;
@@ -35,7 +36,6 @@ public sealed class LinkBatch
     public LinkBatch AddLink(string name, LinkKind kind, LinkSettings? settings = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        ArgumentNullException.ThrowIfNull(kind);
         Begin(Message.NewLink, New, "add the link", name).Header(HeaderOf(0, settings)).Put(LinkWire.Name, name);
         PutSettings(settings);
         int info = Messages.BeginNest(Info);
@@ -50,7 +50,6 @@ public sealed class LinkBatch
     /// <returns>This batch.</returns>
     public LinkBatch SetLink(int link, LinkSettings settings)
     {
-        ArgumentNullException.ThrowIfNull(settings);
         Begin(Message.SetLink, NetlinkFlags.None, "change the link", link).Header(HeaderOf(link, settings));
         if (settings.Name is { } name)
         {
@@ -212,4 +211,31 @@ public sealed class LinkBatch
         _changes.Add((operation, target));
         return Messages.Begin((ushort)type, flags);
     }
+}
+
+/// <summary>Settings of a link. Settings that are null do not change.</summary>
+internal sealed record LinkSettings
+{
+    /// <summary>Whether the link is enabled and transports packets.</summary>
+    public bool? IsUp { get; init; }
+
+    /// <summary>The name, up to 15 bytes. Older kernels cannot rename a link while it is up.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>The largest packet, in bytes.</summary>
+    public int? Mtu { get; init; }
+
+    /// <summary>The link address (MAC address), 6 bytes.</summary>
+    public PhysicalAddress? Address { get; init; }
+
+    /// <summary>The index of the bridge that gets this link as a port. 0 removes the link from its bridge.</summary>
+    public int? Master { get; init; }
+
+    /// <summary>A number that marks links with the same owner or purpose. 0 is the default group.</summary>
+    public int? Group { get; init; }
+
+    /// <summary>
+    /// The network namespace to which the link moves. Its index can change there. Do not dispose this object before the batch was applied.
+    /// </summary>
+    public NetworkNamespace? Namespace { get; init; }
 }

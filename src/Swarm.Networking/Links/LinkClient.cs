@@ -8,10 +8,8 @@ namespace Swarm.Networking.Links;
 /// do, but without a new process for each change. The client uses the network namespace of the thread that creates it (see
 /// <see cref="NetworkNamespace.Run{T}"/>). Changes need CAP_NET_ADMIN in this namespace. Thread-safe.
 /// </summary>
-public sealed class LinkClient : IDisposable
+internal sealed class LinkClient : IDisposable
 {
-    // If a list changes while it is read, it is read again. After this number of attempts, the last result is used.
-    private const int MaxReads = 20;
     private readonly Lock _gate = new();
     private readonly NetlinkSocket _socket = new(NetlinkProtocol.Route);
     private readonly NetlinkBatch _request = new();
@@ -23,7 +21,6 @@ public sealed class LinkClient : IDisposable
     /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which changes were applied.</exception>
     public void Apply(LinkBatch batch, ICollection<NetlinkFailure> failures)
     {
-        ArgumentNullException.ThrowIfNull(batch);
         lock (_gate)
         {
             _socket.Execute(batch.Messages, failures);
@@ -39,8 +36,7 @@ public sealed class LinkClient : IDisposable
         Apply(batch, failures);
         if (failures.Count > 0)
         {
-            (string operation, string target) = batch.Describe(failures[0].Index);
-            throw new NetlinkException(failures[0].Errno, operation, target, failures[0].Detail);
+            throw failures[0].ToException(batch.Describe(failures[0].Index));
         }
     }
 
@@ -49,7 +45,6 @@ public sealed class LinkClient : IDisposable
     /// <exception cref="NetlinkException">The first rejected change and the reason.</exception>
     public void Apply(Func<LinkBatch, LinkBatch> fill)
     {
-        ArgumentNullException.ThrowIfNull(fill);
         lock (_gate)
         {
             _single.Clear();
@@ -120,21 +115,11 @@ public sealed class LinkClient : IDisposable
     private List<T> List<T, THeader>(string operation, LinkWire.Message type, THeader header, NetlinkHandler<List<T>> handler)
         where THeader : unmanaged
     {
-        var list = new List<T>();
         lock (_gate)
         {
             _request.Clear();
             _request.Begin((ushort)type, NetlinkFlags.Dump).Header(header).End();
-            for (int reads = 0; reads < MaxReads; reads++)
-            {
-                list.Clear();
-                if (_socket.Read(_request, operation, list, handler))
-                {
-                    break;
-                }
-            }
+            return _socket.ReadList(_request, operation, handler);
         }
-
-        return list;
     }
 }

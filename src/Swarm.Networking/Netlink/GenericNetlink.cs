@@ -7,7 +7,7 @@ namespace Swarm.Networking.Netlink;
 /// <summary>
 /// Finds the message type of a generic netlink family. Each message of such a family starts with a command (<c>linux/genetlink.h</c>).
 /// </summary>
-public static class GenericNetlink
+internal static class GenericNetlink
 {
     private const ushort Controller = 0x10;
     private const byte GetFamily = 3;
@@ -21,7 +21,6 @@ public static class GenericNetlink
     /// <exception cref="NetlinkException">Communication with the kernel failed.</exception>
     public static ushort? Find(NetlinkSocket socket, string name)
     {
-        ArgumentNullException.ThrowIfNull(socket);
         ArgumentException.ThrowIfNullOrEmpty(name);
         var request = new NetlinkBatch();
         request.Begin(Controller).Header(new Command(GetFamily, 1)).Put(FamilyName, name).End();

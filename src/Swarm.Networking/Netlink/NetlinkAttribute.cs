@@ -9,7 +9,7 @@ namespace Swarm.Networking.Netlink;
 /// <summary>An attribute of a message from the kernel. Reading it does not copy the message.</summary>
 /// <param name="type">The type.</param>
 /// <param name="value">The value in bytes.</param>
-public readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> value)
+internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> value)
 {
     /// <summary>The type, without flags.</summary>
     public ushort Type { get; } = type;
@@ -36,5 +36,36 @@ public readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> valu
         Span<byte> bytes = MemoryMarshal.AsBytes(new Span<T>(ref result));
         Value[..Math.Min(Value.Length, Unsafe.SizeOf<T>())].CopyTo(bytes);
         return result;
+    }
+}
+
+/// <summary>Enumerates attributes with <c>foreach</c>. Stops at the first malformed attribute and never throws.</summary>
+/// <param name="bytes">The encoded attributes.</param>
+internal ref struct NetlinkAttributes(ReadOnlySpan<byte> bytes)
+{
+    private const int HeaderBytes = 4;
+    private const ushort TypeMask = 0x3fff;
+    private ReadOnlySpan<byte> _rest = bytes;
+
+    /// <summary>The current attribute.</summary>
+    public NetlinkAttribute Current { get; private set; }
+
+    /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
+    /// <returns>This instance.</returns>
+    public readonly NetlinkAttributes GetEnumerator() => this;
+
+    /// <summary>Moves to the next attribute.</summary>
+    /// <returns>False at the end.</returns>
+    public bool MoveNext()
+    {
+        if (_rest.Length < HeaderBytes || MemoryMarshal.Read<ushort>(_rest) is var length && (length < HeaderBytes || length > _rest.Length))
+        {
+            _rest = default;
+            return false;
+        }
+
+        Current = new NetlinkAttribute((ushort)(MemoryMarshal.Read<ushort>(_rest[2..]) & TypeMask), _rest[HeaderBytes..length]);
+        _rest = _rest[Math.Min((length + 3) & ~3, _rest.Length)..];
+        return true;
     }
 }

@@ -12,7 +12,7 @@ namespace Swarm.Networking.Netlink;
 /// attributes, then call <see cref="End"/>. Numbers use the byte order of the machine, unless the method name says otherwise. Allocates
 /// memory only if the buffer must grow. Not thread-safe.
 /// </summary>
-public sealed class NetlinkBatch
+internal sealed class NetlinkBatch
 {
     internal const int HeaderBytes = 16;
     private const int AttributeHeaderBytes = 4;

@@ -9,7 +9,7 @@ namespace Swarm.Networking.Netlink;
 /// A netlink socket. It uses the network namespace of the thread that creates it (see <see cref="NetworkNamespace"/>). Other threads can
 /// use it later, but only one at a time. The kernel completes each request before the call returns. So all methods are synchronous.
 /// </summary>
-public sealed class NetlinkSocket : IDisposable
+internal sealed class NetlinkSocket : IDisposable
 {
     // <linux/netlink.h>
     private const ushort TypeError = 2;
@@ -58,8 +58,6 @@ public sealed class NetlinkSocket : IDisposable
     /// <exception cref="NetlinkException">Communication with the kernel failed. It is unknown which messages were processed.</exception>
     public void Execute(NetlinkBatch batch, ICollection<NetlinkFailure> failures)
     {
-        ArgumentNullException.ThrowIfNull(batch);
-        ArgumentNullException.ThrowIfNull(failures);
         batch.ThrowIfOpen();
         for (int next = 0; next < batch.Count;)
         {
@@ -84,6 +82,20 @@ public sealed class NetlinkSocket : IDisposable
         }
     }
 
+    /// <summary>Reads a list. If the list changes meanwhile, it is read again. After 20 attempts, the last result is used.</summary>
+    /// <exception cref="NetlinkException">The kernel rejected the request, or communication with the kernel failed.</exception>
+    public List<T> ReadList<T>(NetlinkBatch request, string operation, NetlinkHandler<List<T>> add)
+    {
+        const int maxReads = 20;
+        var list = new List<T>();
+        for (int reads = 1; !Read(request, operation, list, add) && reads < maxReads; reads++)
+        {
+            list.Clear();
+        }
+
+        return list;
+    }
+
     /// <summary>Reads one object or a list of objects.</summary>
     /// <typeparam name="TState">The type of the state for the handler.</typeparam>
     /// <param name="request">One message. Use <see cref="NetlinkFlags.Dump"/> to request a list.</param>
@@ -94,8 +106,6 @@ public sealed class NetlinkSocket : IDisposable
     /// <exception cref="NetlinkException">The kernel rejected the request, or communication with the kernel failed.</exception>
     public bool Read<TState>(NetlinkBatch request, string operation, TState state, NetlinkHandler<TState> handler)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(handler);
         ArgumentOutOfRangeException.ThrowIfNotEqual(request.Count, 1, nameof(request));
         request.ThrowIfOpen();
         (_, uint sequence) = Send(request, 0);
@@ -217,4 +227,35 @@ public sealed class NetlinkSocket : IDisposable
             throw new NetlinkException(error, operation);
         }
     }
+}
+
+/// <summary>The part of the kernel that a netlink socket communicates with (<c>linux/netlink.h</c>).</summary>
+internal enum NetlinkProtocol
+{
+    /// <summary>Links, addresses, routes, neighbours (rtnetlink).</summary>
+    Route = 0,
+
+    /// <summary>IPsec associations and policies.</summary>
+    Xfrm = 6,
+
+    /// <summary>Netfilter: nftables and connection tracking.</summary>
+    Netfilter = 12,
+
+    /// <summary>Families with a name, for example IPVS. See <see cref="GenericNetlink"/>.</summary>
+    Generic = 16,
+}
+
+/// <summary>Processes one message of a response.</summary>
+/// <typeparam name="TState">The type of the state.</typeparam>
+/// <param name="message">The message. It is valid until the handler returns.</param>
+/// <param name="state">The state that the caller passed with the request, for example a list for the results.</param>
+internal delegate void NetlinkHandler<in TState>(in NetlinkMessage message, TState state);
+
+/// <summary>A message in a batch that the kernel rejected. The other messages were still processed.</summary>
+/// <param name="Index">The position of the message in the batch, from 0.</param>
+/// <param name="Errno">The Linux error number, greater than 0.</param>
+/// <param name="Detail">An additional message of the kernel. "" if there is none.</param>
+internal readonly record struct NetlinkFailure(int Index, int Errno, string Detail)
+{
+    public NetlinkException ToException((string Operation, string Target) change) => new(Errno, change.Operation, change.Target, Detail);
 }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using System.Net;
 using System.Text;
 using Swarm.Networking.Firewall;
 using Swarm.Networking.Ipvs;
+using static Swarm.Networking.State.RuleText;
 
 namespace Swarm.Networking.State;
 
@@ -88,21 +88,6 @@ internal static class IptablesRules
             };
             left -= targets[i].Weight;
             yield return $"{match}{share}-j DNAT --to-destination {Target(targets[i].Address, targets[i].Port)}";
-        }
-    }
-
-    private static string Target(IPAddress? address, ushort port) => (address, port) switch
-    {
-        (null, _) => string.Create(CultureInfo.InvariantCulture, $":{port}"),
-        (_, 0) => address.ToString(),
-        _ => new IPEndPoint(address, port).ToString(),
-    };
-
-    private static void Add(StringBuilder text, bool isUsed, FormattableString match)
-    {
-        if (isUsed)
-        {
-            text.Append(match.ToString(CultureInfo.InvariantCulture)).Append(' ');
         }
     }
 }

@@ -249,8 +249,7 @@ internal sealed class KernelSteps(
     {
         foreach (NetlinkFailure failure in rejected)
         {
-            (string operation, string target) = describe(failure.Index);
-            failures.Add(new NetlinkException(failure.Errno, operation, target, failure.Detail));
+            failures.Add(failure.ToException(describe(failure.Index)));
         }
     }
 

@@ -179,3 +179,27 @@ internal sealed class ManagedNamespaces(bool hasIpvs, IptablesBackend? hostRules
         managed!.Dispose();
     }
 }
+
+/// <summary>A network namespace that this package manages, with its last applied state.</summary>
+/// <param name="kernel">Reads and changes the namespace.</param>
+/// <param name="drainTime">The time for which an IPVS destination gets no new connections before it is removed.</param>
+internal sealed class ManagedNamespace(NamespaceKernel kernel, TimeSpan drainTime) : IDisposable
+{
+    public NamespaceKernel Kernel { get; } = kernel;
+
+    public Draining Draining { get; } = new(drainTime);
+
+    /// <summary>The entries that were applied last.</summary>
+    public IReadOnlyList<KernelEntry[]> Parts { get; set; } = [];
+
+    public void Dispose() => Kernel.Dispose();
+}
+
+/// <summary>The desired state of one network namespace.</summary>
+/// <param name="Namespace">The name or the file of the namespace. "" for the host's namespace.</param>
+/// <param name="IsOwn">Whether the namespace belongs to the owner. Then it is created and deleted together with the plan.</param>
+/// <param name="Parts">The entries. If a part is the same array as before, it is unchanged and is not compared.</param>
+internal sealed record NamespacePlan(string Namespace, bool IsOwn, IReadOnlyList<KernelEntry[]> Parts)
+{
+    public IEnumerable<KernelEntry> Entries => Parts.SelectMany(static p => p);
+}

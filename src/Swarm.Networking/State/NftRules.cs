@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
-using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Swarm.Networking.Firewall;
 using Swarm.Networking.Ipvs;
+using static Swarm.Networking.State.RuleText;
 
 namespace Swarm.Networking.State;
 
@@ -116,20 +116,5 @@ internal static class NftRules
         }
 
         return string.Create(CultureInfo.InvariantCulture, $"dnat to {(to.IsSticky ? $"jhash {family} saddr" : "numgen inc")} mod {total} map {{ {map} }}");
-    }
-
-    private static string Target(IPAddress? address, ushort port) => (address, port) switch
-    {
-        (null, _) => string.Create(CultureInfo.InvariantCulture, $":{port}"),
-        (_, 0) => address.ToString(),
-        _ => new IPEndPoint(address, port).ToString(),
-    };
-
-    private static void Add(StringBuilder text, bool isUsed, FormattableString match)
-    {
-        if (isUsed)
-        {
-            text.Append(match.ToString(CultureInfo.InvariantCulture)).Append(' ');
-        }
     }
 }

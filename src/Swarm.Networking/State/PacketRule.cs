@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Net;
+using System.Text;
 using Swarm.Networking.Ipvs;
 
 namespace Swarm.Networking.State;
@@ -117,3 +119,22 @@ internal abstract record PacketAction
 /// <param name="Port">The port. If it is 0, the destination port does not change.</param>
 /// <param name="Weight">The share of connections, greater than 0.</param>
 internal readonly record struct PacketTarget(IPAddress Address, ushort Port, int Weight);
+
+/// <summary>The parts of the text of a rule that are the same for nftables and iptables.</summary>
+internal static class RuleText
+{
+    public static string Target(IPAddress? address, ushort port) => (address, port) switch
+    {
+        (null, _) => string.Create(CultureInfo.InvariantCulture, $":{port}"),
+        (_, 0) => address.ToString(),
+        _ => new IPEndPoint(address, port).ToString(),
+    };
+
+    public static void Add(StringBuilder text, bool isUsed, FormattableString match)
+    {
+        if (isUsed)
+        {
+            text.Append(match.ToString(CultureInfo.InvariantCulture)).Append(' ');
+        }
+    }
+}

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.Sockets;
-using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.Overlays;
 
@@ -40,9 +39,8 @@ internal sealed class HostSupport : IDisposable
 
         try
         {
-            using NetworkNamespace trial = NetworkNamespace.Create();
-            using LinkClient links = trial.Run(static () => new LinkClient());
-            links.Apply(static b => b.AddLink("trial", new VxlanLink(1)));
+            using var trial = new KernelTrial();
+            trial.AddTunnel("trial");
         }
         catch (NetlinkException e)
         {

@@ -8,7 +8,7 @@ namespace Swarm.Networking.Gossip;
 /// Encrypts the messages between members with AES-GCM. All members of a cluster have the same keys. To replace a key, members accept the new
 /// key before the first member uses it. Not thread-safe.
 /// </summary>
-public sealed class GossipCipher : IDisposable
+internal sealed class GossipCipher : IDisposable
 {
     /// <summary>The size of a nonce in bytes. Use a new random nonce for each message.</summary>
     public const int NonceBytes = 12;
@@ -32,7 +32,6 @@ public sealed class GossipCipher : IDisposable
     /// <exception cref="CryptographicException">A key has another size.</exception>
     public GossipCipher(IReadOnlyCollection<ReadOnlyMemory<byte>> keys)
     {
-        ArgumentNullException.ThrowIfNull(keys);
         if (keys.Count == 0)
         {
             throw new ArgumentException("At least one key is necessary.", nameof(keys));

@@ -8,7 +8,7 @@ namespace Swarm.Networking.Gossip;
 /// The key in the table. Docker Engines use the id of an endpoint. Keys are unique in the cluster: use random or hashed keys.
 /// </param>
 /// <param name="Value">The content.</param>
-public sealed record GossipEntry(string NetworkId, string Table, string Key, ReadOnlyMemory<byte> Value)
+internal sealed record GossipEntry(string NetworkId, string Table, string Key, ReadOnlyMemory<byte> Value)
 {
     /// <summary>The name of the member that owns the entry. Not used for the member's own entries.</summary>
     public string Owner { get; init; } = "";

@@ -6,7 +6,7 @@ using Swarm.Networking.Gossip.Wire;
 namespace Swarm.Networking.Gossip;
 
 /// <content>Processes the messages of other members.</content>
-public sealed partial class GossipMachine
+internal sealed partial class GossipMachine
 {
     private const int MaxExpandedPacket = 256 * 1024;
     private const int MaxDataDepth = 4;
@@ -20,7 +20,6 @@ public sealed partial class GossipMachine
     /// <param name="now">The current time.</param>
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
-        ArgumentNullException.ThrowIfNull(from);
         Step(now, () => Guard(() => MessageReader.Read(
             message, MaxExpandedPacket, (kind, content) => Guard(() => OnPacketPart(kind, content, from)))));
     }

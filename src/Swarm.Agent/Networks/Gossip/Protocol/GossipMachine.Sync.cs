@@ -7,7 +7,7 @@ using Swarm.Networking.Gossip.Wire;
 namespace Swarm.Networking.Gossip;
 
 /// <content>Sends news and compares the complete state with other members.</content>
-public sealed partial class GossipMachine
+internal sealed partial class GossipMachine
 {
     /// <summary>The number of random members that receive a packet with news.</summary>
     private const int NewsReceivers = 3;

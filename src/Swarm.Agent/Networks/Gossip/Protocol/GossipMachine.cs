@@ -17,7 +17,7 @@ namespace Swarm.Networking.Gossip;
 /// member is more careful than others: see the remarks of the options.
 /// </para>
 /// </remarks>
-public sealed partial class GossipMachine
+internal sealed partial class GossipMachine
 {
     /// <summary>A member that knows others tries the entry points less often.</summary>
     private const int RareJoinFactor = 10;
@@ -42,7 +42,6 @@ public sealed partial class GossipMachine
     /// <exception cref="ArgumentException">An option is missing or out of range.</exception>
     public GossipMachine(GossipOptions options, ulong seed)
     {
-        ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         _context = new GossipContext(options, seed);
         _members = new MemberList(_context) { Joined = OnJoined, Lost = OnLost, DeclaredDead = OnDeclaredDead };
@@ -83,7 +82,6 @@ public sealed partial class GossipMachine
     /// <param name="addresses">The addresses.</param>
     public void SetEntryPoints(IReadOnlyList<IPEndPoint> addresses)
     {
-        ArgumentNullException.ThrowIfNull(addresses);
         _entryPoints = addresses;
     }
 
@@ -96,8 +94,6 @@ public sealed partial class GossipMachine
     /// <param name="now">The current time.</param>
     public void SetContent(IReadOnlyCollection<string> networks, IReadOnlyCollection<GossipEntry> entries, DateTimeOffset now)
     {
-        ArgumentNullException.ThrowIfNull(networks);
-        ArgumentNullException.ThrowIfNull(entries);
         Step(now, () => Synchronize(_database.SetContent(networks, entries)));
     }
 
@@ -247,3 +243,16 @@ public sealed partial class GossipMachine
         }
     }
 }
+
+/// <summary>Another member, as this member sees it. Immutable.</summary>
+/// <param name="Name">The name.</param>
+/// <param name="Address">The address.</param>
+/// <param name="IsReachable">Whether the member responds. If not, its entries are hidden.</param>
+/// <param name="IsSuspected">Whether any member suspects it. It can still respond.</param>
+internal sealed record GossipMember(string Name, IPEndPoint Address, bool IsReachable, bool IsSuspected);
+
+/// <summary>Counters of a <see cref="GossipMachine"/> since its creation. Immutable.</summary>
+/// <param name="IgnoredMessages">Messages that were malformed, too large, or had impossible values.</param>
+/// <param name="Suspicions">How often this member suspected another member, and informed the others.</param>
+/// <param name="Refutations">How often another member wrongly suspected this member.</param>
+internal readonly record struct GossipStatistics(long IgnoredMessages, long Suspicions, long Refutations);

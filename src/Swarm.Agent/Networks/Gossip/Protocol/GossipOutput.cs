@@ -4,7 +4,7 @@ using System.Net;
 namespace Swarm.Networking.Gossip;
 
 /// <summary>An output of <see cref="GossipMachine"/>. An I/O adapter executes it. Immutable.</summary>
-public abstract record GossipOutput
+internal abstract record GossipOutput
 {
     private GossipOutput()
     {

@@ -48,7 +48,7 @@ public sealed class GossipSafetyTests
     {
         SimulatedGroup group = GossipGroupTests.Create(3, 10);
         DateTimeOffset? suspectedAt = null;
-        group.OnSent = (sender, message) => MessageReader.Read(message, 100_000, (kind, content) =>
+        group.OnSent = (sender, message) => GossipReader.Read(message, 100_000, (kind, content) =>
         {
             if (kind is MessageKind.Dead or MessageKind.Suspect)
             {
@@ -133,7 +133,7 @@ public sealed class GossipSafetyTests
         Assert.Empty(machine.TakeOutputs().OfType<GossipOutput.Connect>());
 
         IPEndPoint address = IPEndPoint.Parse("10.0.0.8:7946");
-        var record = new MemberRecord("docker2", address, 1, MemberState.Alive, MemberRecord.OwnVersions, default);
+        var record = new MemberAnnouncement("docker2", address, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default);
         machine.OnPacket(record.ToAlive(), Docker, now);
 
         GossipOutput.Connect response = Assert.Single(machine.TakeOutputs().OfType<GossipOutput.Connect>());
@@ -193,7 +193,7 @@ public sealed class GossipSafetyTests
         GossipMachine machine = Create(now);
 
         machine.OnPacket(
-            new MemberRecord("docker2", Docker, 1, MemberState.Alive, MemberRecord.OwnVersions[..versions], default).ToAlive(), Docker, now);
+            new MemberAnnouncement("docker2", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions[..versions], default).ToAlive(), Docker, now);
 
         Assert.Empty(machine.Members);
     }
@@ -262,9 +262,9 @@ public sealed class GossipSafetyTests
         var alive = new List<uint>();
         foreach (GossipOutput.SendPacket packet in machine.TakeOutputs().OfType<GossipOutput.SendPacket>())
         {
-            MessageReader.Read(packet.Message, 100_000, (kind, content) =>
+            GossipReader.Read(packet.Message, 100_000, (kind, content) =>
             {
-                if (kind == MessageKind.Alive && MemberRecord.ReadAlive(MessageBody.Read(content, out _)) is { Name: "ours" } self)
+                if (kind == MessageKind.Alive && MemberAnnouncement.ReadAlive(MessageBody.Read(content, out _)) is { Name: "ours" } self)
                 {
                     alive.Add(self.Incarnation);
                 }
@@ -314,7 +314,7 @@ public sealed class GossipSafetyTests
 
     private static void Join(GossipMachine machine, DateTimeOffset now)
     {
-        var docker = new MemberRecord("docker1", Docker, 1, MemberState.Alive, MemberRecord.OwnVersions, default);
+        var docker = new MemberAnnouncement("docker1", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default);
         byte[] networks = new Data
         {
             Kind = DataKind.AttachmentList,
@@ -328,7 +328,7 @@ public sealed class GossipSafetyTests
         Assert.NotNull(machine.OnStream(new ExchangeMessage([docker], networks, IsJoin: true).ToMessage(), now));
     }
 
-    private static byte[] Entry(string owner, string key, ulong time, Change change = Change.Created) => MessageWriter.CreateData(new Data
+    private static byte[] Entry(string owner, string key, ulong time, Change change = Change.Created) => GossipWriter.CreateData(new Data
     {
         Kind = DataKind.Entry,
         Content = new EntryEvent
@@ -346,7 +346,7 @@ public sealed class GossipSafetyTests
     private static ReadOnlyMemory<byte> Stream(DataKind kind, IMessage content)
     {
         byte[] data = new Data { Kind = kind, Content = content.ToByteString() }.ToByteArray();
-        return (byte[])[.. MessageWriter.Create(MessageKind.Data, ("UserMsgLen", data.Length)), .. data];
+        return (byte[])[.. GossipWriter.Create(MessageKind.Data, ("UserMsgLen", data.Length)), .. data];
     }
 
     private static Data ReadData(ReadOnlyMemory<byte> message)
@@ -362,7 +362,7 @@ public sealed class GossipSafetyTests
         var networks = new List<string>();
         foreach (GossipOutput.SendPacket packet in outputs.OfType<GossipOutput.SendPacket>())
         {
-            MessageReader.Read(packet.Message, 100_000, (kind, content) =>
+            GossipReader.Read(packet.Message, 100_000, (kind, content) =>
             {
                 if (kind == MessageKind.Data && Data.Parser.ParseFrom(content.Span) is { Kind: DataKind.Attachment } data
                     && AttachmentEvent.Parser.ParseFrom(data.Content) is { Member: "ours" } joined)
@@ -396,7 +396,7 @@ public sealed class GossipSafetyTests
 
         foreach (GossipOutput.SendPacket packet in outputs.OfType<GossipOutput.SendPacket>())
         {
-            MessageReader.Read(packet.Message, 100_000, (kind, content) =>
+            GossipReader.Read(packet.Message, 100_000, (kind, content) =>
             {
                 if (kind == MessageKind.Data)
                 {

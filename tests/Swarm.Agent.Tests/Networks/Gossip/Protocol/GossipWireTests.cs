@@ -84,8 +84,8 @@ public sealed class GossipWireTests
         ReadOnlyMemory<byte> part = Compress([8, .. new byte[9_999]]);
         long size = 0;
 
-        Assert.Throws<InvalidDataException>(() => MessageReader.Read(
-            MessageWriter.Join([.. Enumerable.Repeat(part, 200)]), 100_000, (_, content) => size += 1 + content.Length));
+        Assert.Throws<InvalidDataException>(() => GossipReader.Read(
+            GossipWriter.Join([.. Enumerable.Repeat(part, 200)]), 100_000, (_, content) => size += 1 + content.Length));
 
         Assert.Equal(100_000, size);
     }
@@ -95,7 +95,7 @@ public sealed class GossipWireTests
     {
         byte[] expected = [3, 0x81, 0xa4, .. "Node"u8, 0xda, 0, 40, .. Enumerable.Repeat((byte)'a', 40)];
 
-        Assert.Equal(expected, MessageWriter.Create(MessageKind.Suspect, ("Node", new string('a', 40))));
+        Assert.Equal(expected, GossipWriter.Create(MessageKind.Suspect, ("Node", new string('a', 40))));
     }
 
     [Fact]
@@ -180,8 +180,8 @@ public sealed class GossipWireTests
     }
 
     private static ReadOnlyMemory<byte> Exchange() => new ExchangeMessage(
-        [new MemberRecord("dock", Docker, 1, MemberState.Alive, MemberRecord.OwnVersions, default)], default, IsJoin: true).ToMessage();
+        [new MemberAnnouncement("dock", Docker, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, default)], default, IsJoin: true).ToMessage();
 
     private static byte[] Compress(byte[] message) =>
-        MessageWriter.Create(MessageKind.Compressed, ("Algo", 0), ("Buf", (ReadOnlyMemory<byte>)LzwTests.Compress(message)));
+        GossipWriter.Create(MessageKind.Compressed, ("Algo", 0), ("Buf", (ReadOnlyMemory<byte>)LzwTests.Compress(message)));
 }

@@ -26,3 +26,18 @@ internal sealed class Member(MemberRecord record)
     /// <summary>Whether the entries of the member are visible. This depends only on our own probes, and on whether it has left.</summary>
     public bool IsReachable => LostAt is null && State != MemberState.Left;
 }
+
+/// <summary>The state of a member in the opinion of the group. The numbers are part of the protocol.</summary>
+internal enum MemberState
+{
+    Alive = 0,
+
+    /// <summary>Another member did not reach it.</summary>
+    Suspect = 1,
+
+    /// <summary>Another member declared it dead. It can disagree with a higher incarnation.</summary>
+    Dead = 2,
+
+    /// <summary>It said that it leaves.</summary>
+    Left = 3,
+}

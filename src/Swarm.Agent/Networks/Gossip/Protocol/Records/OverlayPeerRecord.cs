@@ -14,7 +14,7 @@ namespace Swarm.Networking.Gossip;
 /// <param name="PrefixLength">The prefix length of the network's range.</param>
 /// <param name="Mac">The address of the network interface.</param>
 /// <param name="Host">The address of the host for tunnels.</param>
-public sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, PhysicalAddress Mac, IPAddress Host)
+internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, PhysicalAddress Mac, IPAddress Host)
 {
     /// <summary>The name of the table.</summary>
     public const string Table = "overlay_peer_table";
@@ -24,7 +24,6 @@ public sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Phys
     /// <returns>For example 02:42:0a:00:01:05 for 10.0.1.5. For an IPv6 address, the last four bytes of the address are used.</returns>
     public static PhysicalAddress CreateMac(IPAddress address)
     {
-        ArgumentNullException.ThrowIfNull(address);
         byte[] bytes = address.GetAddressBytes();
         return new PhysicalAddress([2, (byte)(bytes.Length == 4 ? 0x42 : 0x46), .. bytes[^4..]]);
     }

@@ -8,7 +8,7 @@ namespace Swarm.Networking.Gossip;
 /// <summary>A container in an overlay network: its names, its service, and the published ports. Immutable.</summary>
 /// <param name="Name">The name of the container.</param>
 /// <param name="Address">The address in the network.</param>
-public sealed record ServiceEndpointRecord(string Name, IPAddress Address)
+internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
 {
     /// <summary>The name of the table.</summary>
     public const string Table = "endpoint_table";

@@ -37,7 +37,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     private ulong _time;
 
     /// <summary>The networks of the other members.</summary>
-    public Attachments Attachments { get; } = new(context);
+    public MemberNetworks Attachments { get; } = new(context);
 
     /// <summary>Called when another member joins a network of this member.</summary>
     public Action<NetworkTables> Attached { get; set; } = static _ => { };

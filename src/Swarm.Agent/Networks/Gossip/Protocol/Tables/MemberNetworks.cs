@@ -4,7 +4,7 @@ using Swarm.Networking.Gossip.Wire;
 namespace Swarm.Networking.Gossip;
 
 /// <summary>The networks of the other members. Not thread-safe.</summary>
-internal sealed class Attachments(GossipContext context)
+internal sealed class MemberNetworks(GossipContext context)
 {
     // Member → network → the last event.
     private readonly SortedDictionary<string, SortedDictionary<string, State>> _members = new(StringComparer.Ordinal);
