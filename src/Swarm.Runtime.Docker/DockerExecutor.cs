@@ -26,7 +26,7 @@ namespace Swarm.Runtime.Docker;
 /// <para>Disposing the executor does not stop the containers.</para>
 /// <para>Security: every user who can create services can run containers on this node, including privileged ones.</para>
 /// </remarks>
-public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
+public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
 {
     private readonly Lock _lock = new();
     private readonly HashSet<string> _ownTaskIds = new(StringComparer.Ordinal);
@@ -42,12 +42,16 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
     private volatile string? _networksNodeId;
     private bool _disposed;
 
+    // The ids for which no old containers are left.
+    private string[]? _clearedIds;
+
     /// <summary>Creates an executor. Does not connect to the engine yet.</summary>
     /// <param name="options">The options.</param>
     /// <param name="time">The clock. Null uses the system clock.</param>
     /// <param name="logger">The logger. Null disables logging.</param>
     /// <exception cref="ArgumentException">An option is out of range, or DOCKER_HOST is invalid.</exception>
     public DockerExecutor(DockerExecutorOptions options, TimeProvider? time = null, ILogger<DockerExecutor>? logger = null)
+        : base(RuntimePlugins.Docker)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -78,17 +82,14 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
         };
     }
 
-    /// <inheritdoc/>
-    public string RuntimeName => RuntimePlugins.Docker;
-
     /// <summary>The maximum wait for the description of the engine. Must be shorter than the limit of the agent.</summary>
     internal TimeSpan InfoTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc/>
-    public INodeImages Images { get; }
+    public override INodeImages Images { get; }
 
     /// <inheritdoc/>
-    public void UseNetworks(ITaskNetworks networks)
+    public override void UseNetworks(ITaskNetworks networks)
     {
         ArgumentNullException.ThrowIfNull(networks);
         if (networks.Attachable is { } attachable)
@@ -102,7 +103,7 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
     /// If the engine responds, but not to the request for this information, the last description is used. If there is none, the description
     /// contains only the runtime.
     /// </remarks>
-    public async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
+    public override async Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
         using var limit = new CancellationTokenSource(InfoTimeout, _services.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, limit.Token);
@@ -127,7 +128,7 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public async Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
+    public override async Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         if (_options.NodeId is null && !_nodeIds.Contains(node.Id))
@@ -151,34 +152,21 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public bool CanRun(ApiTask task)
+    public override bool CanRun(ApiTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Spec?.RuntimeCase is TaskSpec.RuntimeOneofCase.Container or TaskSpec.RuntimeOneofCase.Attachment;
     }
 
     /// <inheritdoc/>
-    public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
     {
-        ArgumentNullException.ThrowIfNull(task);
-        ArgumentNullException.ThrowIfNull(dependencies);
-        if (!CanRun(task))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"task {task.Id} needs runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'");
-        }
-
         if (task.Spec.RuntimeCase == TaskSpec.RuntimeOneofCase.Attachment)
         {
             return new AttachmentController(task, _services.NetworkSync.Containers);
         }
 
-        // The id becomes part of container names.
-        if (task.Id.Length is 0 or > 128 || !task.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"task id '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'.");
-        }
+        CheckId(task);
 
         lock (_lock)
         {
@@ -194,12 +182,8 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
-        Task.CompletedTask;
-
-    /// <inheritdoc/>
     /// <remarks>If the node id is unknown or the engine is not reachable, the executor removes the containers later.</remarks>
-    public async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
+    public override async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(knownTaskIds);
         lock (_lock)
@@ -309,21 +293,7 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
     // Gets the containers that this node has created for its tasks.
     private async Task<List<(string Id, string TaskId)>> ListOwnAsync(string nodeId, string? status, CancellationToken cancellationToken)
     {
-        var desired = new ContainersListParameters
-        {
-            All = true,
-            Filters = new Dictionary<string, IDictionary<string, bool>>(StringComparer.Ordinal)
-            {
-                ["label"] = new Dictionary<string, bool>(StringComparer.Ordinal) { [$"{ContainerLabels.Owner}={nodeId}"] = true },
-            },
-        };
-        if (status is not null)
-        {
-            desired.Filters["status"] = new Dictionary<string, bool>(StringComparer.Ordinal) { [status] = true };
-        }
-
-        IList<ContainerListResponse> found = await _services.Access.CallAsync<IList<ContainerListResponse>>(
-            (client, token) => client.Containers.ListContainersAsync(desired, token), cancellationToken);
+        IList<ContainerListResponse> found = await ListAsync($"{ContainerLabels.Owner}={nodeId}", status, cancellationToken);
 
         // The engine already filters by label. The check is repeated here, because a container of another owner must never be changed.
         List<(string Id, string TaskId)> own = [];
@@ -382,5 +352,47 @@ public sealed partial class DockerExecutor : IExecutor, IAsyncDisposable
         {
             return known.Contains(taskId) || _ownTaskIds.Contains(taskId);
         }
+    }
+
+    // Ends the containers that this node started under an earlier id, for example before its disk was lost. No cluster controls them. They
+    // continue until the node gets work from its new cluster.
+    private async Task EndFormerWorkAsync(CancellationToken cancellationToken)
+    {
+        string driver = _services.NetworkSync.Driver;
+        string[] ids = _nodeIds;
+        if (driver.Length == 0 || ids.Length == 0 || ReferenceEquals(_clearedIds, ids))
+        {
+            return;
+        }
+
+        await _reconciling.WaitAsync(cancellationToken);
+        try
+        {
+            IReadOnlyList<FormerContainer> former = ReferenceEquals(_clearedIds, ids)
+                ? [] : FormerContainers.Find(driver, ids, await ListAsync(ContainerLabels.Owner, status: null, cancellationToken),
+                    await _services.Networks.ListAsync(cancellationToken));
+            HashSet<string> known = _known;
+            former = [.. former.Where(c => !IsKnown(c.TaskId, known))];
+            await Task.WhenAll(former.Select(c => RemoveUnknownAsync(c.Id, c.NodeId, c.TaskId, cancellationToken)));
+
+            // A container that could not be removed is tried again with the next task.
+            _clearedIds = former.Count == 0 ? ids : _clearedIds;
+        }
+        finally
+        {
+            _reconciling.Release();
+        }
+    }
+
+    private async Task<IList<ContainerListResponse>> ListAsync(string label, string? status, CancellationToken cancellationToken)
+    {
+        var filters = new Dictionary<string, IDictionary<string, bool>> { ["label"] = new Dictionary<string, bool> { [label] = true } };
+        if (status is not null)
+        {
+            filters["status"] = new Dictionary<string, bool> { [status] = true };
+        }
+
+        return await _services.Access.CallAsync<IList<ContainerListResponse>>(
+            (client, token) => client.Containers.ListContainersAsync(new ContainersListParameters { All = true, Filters = filters }, token), cancellationToken);
     }
 }

@@ -294,7 +294,7 @@ internal sealed partial class DockerTaskController(ApiTask task, ITaskDependenci
     {
         if (_isClosed)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Closed, $"the controller of task {_task.Id} is closed");
+            throw TaskControllerException.Closed(_task.Id);
         }
     }
 

@@ -28,6 +28,11 @@ public abstract class ExecutorBase : IExecutor
     public virtual INodeImages? Images => null;
 
     /// <inheritdoc/>
+    public virtual void UseNetworks(ITaskNetworks networks)
+    {
+    }
+
+    /// <inheritdoc/>
     public virtual Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(
         new NodeDescription { Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimeName) } } });
 
@@ -35,7 +40,7 @@ public abstract class ExecutorBase : IExecutor
     public virtual Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <inheritdoc/>
-    public bool CanRun(ApiTask task) => RuntimePlugins.NameOf(task) == RuntimeName;
+    public virtual bool CanRun(ApiTask task) => RuntimePlugins.NameOf(task) == RuntimeName;
 
     /// <inheritdoc/>
     public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
@@ -58,4 +63,13 @@ public abstract class ExecutorBase : IExecutor
     /// <param name="dependencies">The secrets and configs assigned to this node.</param>
     /// <returns>The controller. The caller disposes it.</returns>
     protected abstract ITaskController NewController(ApiTask task, ITaskDependencies dependencies);
+
+    /// <summary>Checks that the id of a task can be a part of the name of a directory or container.</summary>
+    private protected static void CheckId(ApiTask task)
+    {
+        if (task.Id.Length is 0 or > 128 || !task.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"task id '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'.");
+        }
+    }
 }

@@ -132,7 +132,7 @@ public abstract class TaskControllerBase : ITaskController
     {
         if (IsClosed)
         {
-            throw Closed();
+            throw TaskControllerException.Closed(Definition.Id);
         }
 
         using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _whenClosed);
@@ -143,14 +143,11 @@ public abstract class TaskControllerBase : ITaskController
         }
         catch (OperationCanceledException) when (IsClosed && !cancellationToken.IsCancellationRequested)
         {
-            throw Closed();
+            throw TaskControllerException.Closed(Definition.Id);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new TaskControllerException($"task {Definition.Id}: {e.Message}", e);
         }
     }
-
-    private TaskControllerException Closed() =>
-        new(TaskControllerErrorKind.Closed, $"the controller of task {Definition.Id} is closed");
 }

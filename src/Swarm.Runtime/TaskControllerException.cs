@@ -34,4 +34,6 @@ public sealed class TaskControllerException : Exception
 
     /// <summary>The kind of error.</summary>
     public TaskControllerErrorKind Kind { get; }
+
+    internal static TaskControllerException Closed(string taskId) => new(TaskControllerErrorKind.Closed, $"the controller of task {taskId} is closed");
 }

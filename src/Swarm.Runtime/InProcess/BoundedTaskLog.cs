@@ -30,7 +30,7 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
             }
         }
 
-        Wake();
+        _waiters.WakeAll(_lock);
     }
 
     /// <summary>Marks the end of the output. Readers that follow the log then end.</summary>
@@ -41,7 +41,7 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
             _complete = true;
         }
 
-        Wake();
+        _waiters.WakeAll(_lock);
     }
 
     public async IAsyncEnumerable<TaskLogLine> ReadAsync(
@@ -77,24 +77,8 @@ internal sealed class BoundedTaskLog(int maxLines, int maxLineBytes, TimeProvide
                 yield break;
             }
 
-            await using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(
-                static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), changed);
+            await using CancellationTokenRegistration cancelled = changed.CancelWith(cancellationToken);
             await changed.Task;
-        }
-    }
-
-    private void Wake()
-    {
-        TaskCompletionSource[] waiters;
-        lock (_lock)
-        {
-            waiters = [.. _waiters];
-            _waiters.Clear();
-        }
-
-        foreach (TaskCompletionSource waiter in waiters)
-        {
-            waiter.TrySetResult();
         }
     }
 

@@ -21,7 +21,7 @@ namespace Swarm.Runtime;
 /// FAILED.</para>
 /// <para>Only without <c>AddSwarmNode</c>: if you create a second <c>SwarmAgent</c> with the same executor, running work continues.</para>
 /// </remarks>
-public sealed class InProcessExecutor : IExecutor
+public sealed class InProcessExecutor : ExecutorBase
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, InProcessWork> _work = new(StringComparer.Ordinal);
@@ -35,15 +35,13 @@ public sealed class InProcessExecutor : IExecutor
     /// <param name="options">The options. Null uses the defaults.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public InProcessExecutor(IMailboxFactory mailboxes, InProcessExecutorOptions? options = null)
+        : base(RuntimePlugins.InProcess)
     {
         ArgumentNullException.ThrowIfNull(mailboxes);
         _mailboxes = mailboxes;
         _options = options ?? new InProcessExecutorOptions();
         _options.Validate();
     }
-
-    /// <inheritdoc/>
-    public string RuntimeName => RuntimePlugins.InProcess;
 
     /// <summary>Creates the value for <see cref="TaskSpec.Generic"/>.</summary>
     /// <param name="spec">The work to run.</param>
@@ -87,14 +85,14 @@ public sealed class InProcessExecutor : IExecutor
     }
 
     /// <inheritdoc/>
-    public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
+    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
     {
         Resources = new Resources { NanoCpus = _options.NanoCpus, MemoryBytes = _options.MemoryBytes },
         Engine = new EngineDescription { Plugins = { RuntimePlugins.Describe(RuntimeName) } },
     });
 
     /// <inheritdoc/>
-    public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
+    public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         _node = node.Description ?? _node;
@@ -102,19 +100,8 @@ public sealed class InProcessExecutor : IExecutor
     }
 
     /// <inheritdoc/>
-    public bool CanRun(ApiTask task) => RuntimePlugins.NameOf(task) == RuntimeName;
-
-    /// <inheritdoc/>
-    public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
     {
-        ArgumentNullException.ThrowIfNull(task);
-        ArgumentNullException.ThrowIfNull(dependencies);
-        if (!CanRun(task))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"task {task.Id} needs runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'");
-        }
-
         InProcessRun run;
         lock (_lock)
         {
@@ -130,11 +117,7 @@ public sealed class InProcessExecutor : IExecutor
     }
 
     /// <inheritdoc/>
-    public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
-        Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
+    public override async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
         var known = new HashSet<string>(knownTaskIds, StringComparer.Ordinal);
         KeyValuePair<string, InProcessRun>[] unknown;

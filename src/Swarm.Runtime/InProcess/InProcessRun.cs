@@ -163,18 +163,12 @@ internal sealed class InProcessRun : IDisposable
     /// <summary>Completes all waits for a healthy status.</summary>
     public void ReportHealthy()
     {
-        TaskCompletionSource[] waiters;
         lock (_lock)
         {
             _healthy = true;
-            waiters = [.. _healthWaiters];
-            _healthWaiters.Clear();
         }
 
-        foreach (TaskCompletionSource waiter in waiters)
-        {
-            waiter.TrySetResult();
-        }
+        _healthWaiters.WakeAll(_lock);
     }
 
     /// <summary>Requests the work to stop and marks it as failed, independent of how it ends.</summary>
@@ -207,8 +201,7 @@ internal sealed class InProcessRun : IDisposable
             _healthWaiters.Add(waiter);
         }
 
-        using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(
-            static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), waiter);
+        using CancellationTokenRegistration cancelled = waiter.CancelWith(cancellationToken);
         try
         {
             await waiter.Task;
@@ -221,8 +214,6 @@ internal sealed class InProcessRun : IDisposable
             }
         }
     }
-
-    public void Write(LogStream stream, ReadOnlyMemory<byte> text) => Log.Append(stream, text);
 
     public void ReportPort(PortConfig port)
     {

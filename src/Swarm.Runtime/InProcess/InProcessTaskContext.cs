@@ -65,11 +65,11 @@ public sealed class InProcessTaskContext
 
     /// <summary>Writes text to the standard output of the task. Text with line breaks becomes several lines.</summary>
     /// <param name="text">The text.</param>
-    public void WriteLine(string text) => _run.Write(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
+    public void WriteLine(string text) => _run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 
     /// <summary>Writes text to the error output of the task. Text with line breaks becomes several lines.</summary>
     /// <param name="text">The text.</param>
-    public void WriteErrorLine(string text) => _run.Write(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
+    public void WriteErrorLine(string text) => _run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
 
     /// <summary>
     /// Reports to the cluster that the work listens on a port of the node. A second report for the same port and protocol replaces the

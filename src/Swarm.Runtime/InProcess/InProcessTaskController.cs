@@ -130,7 +130,7 @@ internal sealed class InProcessTaskController(
     {
         if (_closed)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Closed, $"the controller of task {_task.Id} is closed");
+            throw TaskControllerException.Closed(_task.Id);
         }
     }
 }

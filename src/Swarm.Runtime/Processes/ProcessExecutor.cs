@@ -25,7 +25,7 @@ namespace Swarm.Runtime.Process;
 /// specification says so. Without a user in the specification, tasks run as <see cref="ProcessExecutorOptions.DefaultUser"/>. By default,
 /// this is a user of their service, who cannot access the tasks of other services. Add this executor only if you want this.</para>
 /// </remarks>
-public sealed class ProcessExecutor : IExecutor, IAsyncDisposable
+public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
 {
     private readonly Lock _lock = new();
     private readonly SortedDictionary<string, ProcessRun> _runs = new(StringComparer.Ordinal);
@@ -41,6 +41,7 @@ public sealed class ProcessExecutor : IExecutor, IAsyncDisposable
     /// <exception cref="SwarmException">FailedPrecondition: the state directory is not writable or in use, or the system is not
     /// supported.</exception>
     public ProcessExecutor(ProcessExecutorOptions options, ILogger<ProcessExecutor>? logger = null, TimeProvider? time = null)
+        : base(RuntimePlugins.Process)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
@@ -69,9 +70,6 @@ public sealed class ProcessExecutor : IExecutor, IAsyncDisposable
             new ProcessScanner(), time ?? TimeProvider.System, log);
     }
 
-    /// <inheritdoc/>
-    public string RuntimeName => RuntimePlugins.Process;
-
     /// <summary>Creates the value for <see cref="TaskSpec.Generic"/>.</summary>
     /// <param name="spec">The process to run.</param>
     /// <returns>A new specification of kind <c>process</c>.</returns>
@@ -79,7 +77,7 @@ public sealed class ProcessExecutor : IExecutor, IAsyncDisposable
         new() { Kind = RuntimePlugins.Process, Payload = Google.Protobuf.WellKnownTypes.Any.Pack(spec) };
 
     /// <inheritdoc/>
-    public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
+    public override Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default) => Task.FromResult(new NodeDescription
     {
         Hostname = Environment.MachineName,
 
@@ -96,7 +94,7 @@ public sealed class ProcessExecutor : IExecutor, IAsyncDisposable
     });
 
     /// <inheritdoc/>
-    public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
+    public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         _hostname = node.Description is { Hostname.Length: > 0 } description ? description.Hostname : _hostname;
@@ -104,35 +102,15 @@ public sealed class ProcessExecutor : IExecutor, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public bool CanRun(ApiTask task) => RuntimePlugins.NameOf(task) == RuntimeName;
-
-    /// <inheritdoc/>
-    public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
     {
-        ArgumentNullException.ThrowIfNull(task);
-        ArgumentNullException.ThrowIfNull(dependencies);
-        if (!CanRun(task))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"task {task.Id} needs runtime '{RuntimePlugins.NameOf(task)}', not '{RuntimeName}'");
-        }
-
-        // The id becomes the name of a directory.
-        if (task.Id.Length is 0 or > 128 || !task.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-        {
-            throw new SwarmException(
-                SwarmErrorCode.InvalidArgument, $"task id '{task.Id}' is invalid. Use at most 128 letters, digits, '-' and '_'.");
-        }
+        CheckId(task);
 
         return new ProcessTaskController(task, dependencies, this);
     }
 
     /// <inheritdoc/>
-    public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
-        Task.CompletedTask;
-
-    /// <inheritdoc/>
-    public async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
+    public override async Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default)
     {
         var known = new HashSet<string>(knownTaskIds, StringComparer.Ordinal);
         Exception? left = null;

@@ -14,13 +14,8 @@ internal sealed class ProcessTaskController(ApiTask task, ITaskDependencies depe
     private ApiTask _task = task;
     private ProcessRun? _run;
     private bool _closed;
-    private EventHandler? _statusChanged;
 
-    public event EventHandler? StatusChanged
-    {
-        add => _statusChanged += value;
-        remove => _statusChanged -= value;
-    }
+    public event EventHandler? StatusChanged;
 
     public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default) => CallAsync(_ =>
     {
@@ -112,7 +107,7 @@ internal sealed class ProcessTaskController(ApiTask task, ITaskDependencies depe
     private Task WaitForPortAsync(ProcessRun run, CancellationToken cancellationToken) =>
         ProcessPlanner.ReadSpec(_task).RunningWhenListening ? PortWait.WaitAsync(run, cancellationToken) : Task.CompletedTask;
 
-    private void OnStatusChanged(object? sender, EventArgs e) => _statusChanged?.Invoke(this, e);
+    private void OnStatusChanged(object? sender, EventArgs e) => StatusChanged?.Invoke(this, e);
 
     private ApiTask Expand(out ITaskDependencies expanded)
     {
@@ -127,7 +122,7 @@ internal sealed class ProcessTaskController(ApiTask task, ITaskDependencies depe
     {
         if (_closed)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Closed, $"the controller of task {_task.Id} is closed");
+            throw TaskControllerException.Closed(_task.Id);
         }
 
         if (_run is null)

@@ -105,7 +105,7 @@ internal sealed class LineLog : IDisposable
             Write();
         }
 
-        Wake();
+        _waiters.WakeAll(_lock);
     }
 
     /// <summary>Marks the end of the output. Readers that follow the log end, and the file is closed.</summary>
@@ -126,7 +126,7 @@ internal sealed class LineLog : IDisposable
             _writer.Dispose();
         }
 
-        Wake();
+        _waiters.WakeAll(_lock);
     }
 
     public void Dispose() => Complete();
@@ -168,8 +168,7 @@ internal sealed class LineLog : IDisposable
                     yield break;
                 }
 
-                await using CancellationTokenRegistration cancelled = cancellationToken.UnsafeRegister(
-                    static (state, token) => ((TaskCompletionSource)state!).TrySetCanceled(token), changed);
+                await using CancellationTokenRegistration cancelled = changed.CancelWith(cancellationToken);
                 await changed.Task;
             }
         }
@@ -296,21 +295,6 @@ internal sealed class LineLog : IDisposable
             _waiters.RemoveAll(static waiter => waiter.Task.IsCompleted);
             _waiters.Add(changed);
             return (_complete, _generation);
-        }
-    }
-
-    private void Wake()
-    {
-        TaskCompletionSource[] waiters;
-        lock (_lock)
-        {
-            waiters = [.. _waiters];
-            _waiters.Clear();
-        }
-
-        foreach (TaskCompletionSource waiter in waiters)
-        {
-            waiter.TrySetResult();
         }
     }
 }
