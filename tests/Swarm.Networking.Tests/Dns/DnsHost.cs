@@ -43,7 +43,7 @@ internal sealed class DnsHost : IAsyncDisposable
     public string RunInside(string command)
     {
         using Process process = _namespace.Run(() => Process.Start(new ProcessStartInfo("sh", ["-c", command]) { RedirectStandardOutput = true })!);
-        string output = process.StandardOutput.ReadToEnd();
+        string output = process.StandardOutput.ReadToEndAsync().WaitAsync(TestLimits.Hang).GetAwaiter().GetResult();
         process.WaitForExit();
         return process.ExitCode == 0 ? output : throw new InvalidOperationException($"'{command}' ended with {process.ExitCode}: {output}");
     }
@@ -57,6 +57,7 @@ internal sealed class DnsHost : IAsyncDisposable
             socket.Bind(new IPEndPoint(from, 0));
         }
 
+        socket.ReceiveTimeout = (int)TestLimits.Hang.TotalMilliseconds;
         socket.Connect(Address);
         return socket;
     });
@@ -72,7 +73,7 @@ internal sealed class DnsHost : IAsyncDisposable
     public static async Task<byte[]> ReceiveAsync(Socket udp)
     {
         byte[] answer = new byte[65535];
-        return answer[..await udp.ReceiveAsync(answer)];
+        return answer[..await udp.ReceiveAsync(answer).WaitAsync(TestLimits.Hang)];
     }
 
     /// <summary>Adds the length prefix for TCP to a message.</summary>
@@ -89,19 +90,19 @@ internal sealed class DnsHost : IAsyncDisposable
     {
         using var stream = new NetworkStream(tcp);
         byte[] length = new byte[2];
-        if (await stream.ReadAtLeastAsync(length, 2, throwOnEndOfStream: false) < 2)
+        if (await stream.ReadAtLeastAsync(length, 2, throwOnEndOfStream: false).AsTask().WaitAsync(TestLimits.Hang) < 2)
         {
             return [];
         }
 
         byte[] message = new byte[BinaryPrimitives.ReadUInt16BigEndian(length)];
-        await stream.ReadExactlyAsync(message);
+        await stream.ReadExactlyAsync(message).AsTask().WaitAsync(TestLimits.Hang);
         return message;
     }
 
     public async ValueTask DisposeAsync()
     {
-        await Server.DisposeAsync();
+        await Server.DisposeAsync().AsTask().WaitAsync(TestLimits.Hang);
         _namespace.Dispose();
     }
 }

@@ -53,14 +53,14 @@ internal sealed class FakeUpstream : IDisposable
     public async Task<byte[]> ReceiveAsync()
     {
         byte[] query = new byte[4096];
-        SocketReceiveFromResult received = await _udp.ReceiveFromAsync(query, _client);
+        SocketReceiveFromResult received = await _udp.ReceiveFromAsync(query, _client).WaitAsync(TestLimits.Hang);
         _client = received.RemoteEndPoint;
         return query[..received.ReceivedBytes];
     }
 
     public async Task SendAsync(byte[] answer) => await _udp.SendToAsync(answer, _client);
 
-    public Task<Socket> AcceptAsync() => _tcp.AcceptAsync();
+    public Task<Socket> AcceptAsync() => _tcp.AcceptAsync().WaitAsync(TestLimits.Hang);
 
     public void Dispose()
     {
