@@ -384,15 +384,6 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
         }
     }
 
-    private async Task<IList<ContainerListResponse>> ListAsync(string label, string? status, CancellationToken cancellationToken)
-    {
-        var filters = new Dictionary<string, IDictionary<string, bool>> { ["label"] = new Dictionary<string, bool> { [label] = true } };
-        if (status is not null)
-        {
-            filters["status"] = new Dictionary<string, bool> { [status] = true };
-        }
-
-        return await _services.Access.CallAsync<IList<ContainerListResponse>>(
-            (client, token) => client.Containers.ListContainersAsync(new ContainersListParameters { All = true, Filters = filters }, token), cancellationToken);
-    }
+    private Task<IList<ContainerListResponse>> ListAsync(string label, string? status, CancellationToken cancellationToken) =>
+        _services.Access.ListContainersAsync(EngineAccess.Filters(("label", [label]), ("status", status is null ? [] : [status])), cancellationToken);
 }

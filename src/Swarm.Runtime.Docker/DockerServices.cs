@@ -50,18 +50,8 @@ internal sealed record DockerServices(
     };
 
     /// <summary>Gets the state of a container by name or id. Returns null if it does not exist.</summary>
-    public async Task<ContainerInspectResponse?> InspectAsync(string container, CancellationToken cancellationToken)
-    {
-        try
-        {
-            return await Access.CallAsync<ContainerInspectResponse>(
-                (client, token) => client.Containers.InspectContainerAsync(container, token), cancellationToken);
-        }
-        catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
-        {
-            return null;
-        }
-    }
+    public Task<ContainerInspectResponse?> InspectAsync(string container, CancellationToken cancellationToken) =>
+        Access.CallIfExistsAsync<ContainerInspectResponse>((client, token) => client.Containers.InspectContainerAsync(container, token), cancellationToken);
 
     /// <summary>
     /// Requests a container to stop, and kills it after the grace period. Also succeeds if the container does not run or does not exist.
@@ -70,15 +60,7 @@ internal sealed record DockerServices(
     {
         grace = grace < MaxGrace ? grace : MaxGrace;
         var desired = new ContainerStopParameters { WaitBeforeKillSeconds = (uint)Math.Ceiling(grace.TotalSeconds) };
-        try
-        {
-            await Access.CallAsync<bool>(
-                (client, token) => client.Containers.StopContainerAsync(container, desired, token), cancellationToken, grace);
-        }
-        catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
-        {
-            // The container is already removed.
-        }
+        await Access.CallIfExistsAsync<bool>((client, token) => client.Containers.StopContainerAsync(container, desired, token), cancellationToken, grace);
     }
 
     /// <summary>

@@ -286,8 +286,7 @@ internal sealed class TaskContainer(ApiTask task, DockerServices services)
     {
         try
         {
-            return await services.Access.CallAsync<IList<ContainerListResponse>>(
-                static (client, token) => client.Containers.ListContainersAsync(new ContainersListParameters { All = true }, token), stop);
+            return await services.Access.ListContainersAsync(null, stop);
         }
         catch (DockerApiException e)
         {

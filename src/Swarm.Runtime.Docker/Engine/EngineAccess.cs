@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
@@ -107,6 +108,34 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
                 return true;
             },
             cancellationToken, extra);
+
+    /// <summary>Makes a call for an object that may not exist. Then it returns the default value.</summary>
+    public async Task<T?> CallIfExistsAsync<T>(
+        Func<DockerClient, CancellationToken, Task<T>> call, CancellationToken cancellationToken, TimeSpan? extra = null)
+    {
+        try
+        {
+            return await CallAsync(call, cancellationToken, extra);
+        }
+        catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
+        {
+            return default;
+        }
+    }
+
+    /// <summary>Lists containers, also those that do not run. Without filters, it lists all.</summary>
+    public Task<IList<ContainerListResponse>> ListContainersAsync(
+        IDictionary<string, IDictionary<string, bool>>? filters, CancellationToken cancellationToken) => CallAsync<IList<ContainerListResponse>>(
+        (client, token) => client.Containers.ListContainersAsync(new ContainersListParameters { All = true, Filters = filters }, token), cancellationToken);
+
+    /// <summary>Creates the filters of a request. A filter without values is omitted.</summary>
+    public static Dictionary<string, IDictionary<string, bool>> Filters(params (string Name, IReadOnlyCollection<string> Values)[] filters) =>
+        filters.Where(static f => f.Values.Count > 0)
+            .ToDictionary(static f => f.Name, static IDictionary<string, bool> (f) => f.Values.ToDictionary(static v => v, static _ => true));
+
+    /// <summary>Formats a time for a request: the seconds since 1970, with nine decimal places.</summary>
+    public static string FormatTime(DateTimeOffset time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.ToUnixTimeSeconds()}.{time.UtcTicks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick:D9}");
 
     /// <summary>Opens a connection for one request. If the engine uses TLS, the connection is encrypted, and the request is plain HTTP.</summary>
     public Task<Stream> OpenConnectionAsync(CancellationToken cancellationToken) =>

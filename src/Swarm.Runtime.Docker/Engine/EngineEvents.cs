@@ -102,14 +102,7 @@ internal sealed class EngineEvents(
     private async Task FollowOnceAsync(bool lost, CancellationToken stop)
     {
         EngineSession session = await access.ConnectAsync(stop);
-        var desired = new ContainerEventsParameters
-        {
-            Filters = new Dictionary<string, IDictionary<string, bool>>(StringComparer.Ordinal)
-            {
-                ["type"] = new Dictionary<string, bool>(StringComparer.Ordinal) { ["container"] = true },
-                ["label"] = new Dictionary<string, bool>(StringComparer.Ordinal) { [ContainerLabels.Owner] = true },
-            },
-        };
+        var desired = new ContainerEventsParameters { Filters = EngineAccess.Filters(("type", ["container"]), ("label", [ContainerLabels.Owner])) };
 #pragma warning disable CS0618 // The other overload does not report when the stream is open. So earlier events could be missed.
         await using Stream stream = await session.Client.System.MonitorEventsAsync(desired, stop);
 #pragma warning restore CS0618

@@ -29,13 +29,9 @@ internal static class OutOfMemory
 
         var desired = new ContainerEventsParameters
         {
-            Since = Seconds(started),
-            Until = Seconds(finished + MaxEventDelay),
-            Filters = new Dictionary<string, IDictionary<string, bool>>(StringComparer.Ordinal)
-            {
-                ["container"] = new Dictionary<string, bool>(StringComparer.Ordinal) { [container.ID] = true },
-                ["event"] = new Dictionary<string, bool>(StringComparer.Ordinal) { ["oom"] = true },
-            },
+            Since = EngineAccess.FormatTime(started),
+            Until = EngineAccess.FormatTime(finished + MaxEventDelay),
+            Filters = EngineAccess.Filters(("container", [container.ID]), ("event", ["oom"])),
         };
         try
         {
@@ -54,7 +50,4 @@ internal static class OutOfMemory
 
     private static DateTimeOffset? At(string? text) =>
         DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, out DateTimeOffset at) && at.Year > 1 ? at : null;
-
-    private static string Seconds(DateTimeOffset at) => string.Create(
-        CultureInfo.InvariantCulture, $"{at.ToUnixTimeSeconds()}.{at.Ticks % TimeSpan.TicksPerSecond * 100:D9}");
 }

@@ -11,7 +11,8 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Exec;
 
 /// <summary>A program that was started in the running container of a task.</summary>
-internal sealed class DockerExec : ITaskExec
+internal sealed class DockerExec(DockerServices services, string containerId, string execId, ExecStart start, ExecMarker marker, ExecConnection connection)
+    : ITaskExec
 {
     private const int BufferBytes = 32 * 1024;
     private const int MaxResizes = 20;
@@ -25,21 +26,7 @@ internal sealed class DockerExec : ITaskExec
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan HangUpTime = TimeSpan.FromSeconds(2);
 
-    private readonly DockerServices _services;
-    private readonly string _containerId;
-    private readonly string _execId;
-    private readonly string _user;
-    private readonly bool _hasTerminal;
-    private readonly ExecMarker _marker;
-    private readonly ExecConnection _connection;
     private readonly byte[] _buffer = new byte[BufferBytes];
-
-    private DockerExec(
-        DockerServices services, string containerId, string execId, ExecStart start, ExecMarker marker, ExecConnection connection)
-    {
-        (_services, _containerId, _execId, _marker, _connection) = (services, containerId, execId, marker, connection);
-        (_user, _hasTerminal) = (start.User, start.TerminalSize is not null);
-    }
 
     /// <summary>Starts a program.</summary>
     /// <exception cref="DockerApiException">The engine rejected the program.</exception>
@@ -76,7 +63,7 @@ internal sealed class DockerExec : ITaskExec
     {
         try
         {
-            await _connection.WriteAsync(data, cancellationToken);
+            await connection.WriteAsync(data, cancellationToken);
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
@@ -86,7 +73,7 @@ internal sealed class DockerExec : ITaskExec
 
     public async Task CloseInputAsync(CancellationToken cancellationToken = default)
     {
-        if (_hasTerminal)
+        if (start.TerminalSize is not null)
         {
             await WriteInputAsync(new byte[] { EndOfInput }, cancellationToken);
             return;
@@ -94,7 +81,7 @@ internal sealed class DockerExec : ITaskExec
 
         try
         {
-            await _connection.CloseInputAsync();
+            await connection.CloseInputAsync();
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
@@ -105,17 +92,17 @@ internal sealed class DockerExec : ITaskExec
     public async Task ResizeAsync(TerminalSize size, CancellationToken cancellationToken = default)
     {
         var parameters = new ContainerResizeParameters { Height = size.Rows, Width = size.Columns };
-        for (int i = 0; i < MaxResizes && _hasTerminal; i++)
+        for (int i = 0; i < MaxResizes && start.TerminalSize is not null; i++)
         {
             try
             {
-                await _services.Access.CallAsync((client, token) => client.Exec.ResizeExecTtyAsync(_execId, parameters, token), cancellationToken);
+                await services.Access.CallAsync((client, token) => client.Exec.ResizeExecTtyAsync(execId, parameters, token), cancellationToken);
                 return;
             }
             catch (Exception e) when (e is DockerApiException or SwarmException)
             {
                 // The engine can need a moment until the program has its terminal. Or the program has ended.
-                await Task.Delay(RetryDelay, _services.Time, cancellationToken);
+                await Task.Delay(RetryDelay, services.Time, cancellationToken);
             }
         }
     }
@@ -124,14 +111,14 @@ internal sealed class DockerExec : ITaskExec
     {
         try
         {
-            MultiplexedStream.ReadResult read = await _connection.Output.ReadOutputAsync(_buffer, 0, _buffer.Length, cancellationToken);
+            MultiplexedStream.ReadResult read = await connection.Output.ReadOutputAsync(_buffer, 0, _buffer.Length, cancellationToken);
             LogStream stream = read.Target == MultiplexedStream.TargetStream.StandardError ? LogStream.Stderr : LogStream.Stdout;
             return read.EOF ? null : new ExecChunk(stream, _buffer.AsSpan(0, read.Count).ToArray());
         }
         catch (Exception e) when (EngineAccess.IsUnreachable(e))
         {
             cancellationToken.ThrowIfCancellationRequested();
-            throw _services.Access.CreateUnreachableError(e);
+            throw services.Access.CreateUnreachableError(e);
         }
     }
 
@@ -146,7 +133,7 @@ internal sealed class DockerExec : ITaskExec
                 return (int)(state?.ExitCode ?? ContainerEnd.Killed);
             }
 
-            await Task.Delay(RetryDelay, _services.Time, cancellationToken);
+            await Task.Delay(RetryDelay, services.Time, cancellationToken);
         }
     }
 
@@ -158,10 +145,10 @@ internal sealed class DockerExec : ITaskExec
         }
         catch (Exception e) when (e is DockerApiException or SwarmException)
         {
-            DockerLog.ExecNotStopped(_services.Logger, _containerId, e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message);
+            DockerLog.ExecNotStopped(services.Logger, containerId, e is DockerApiException api ? EngineAccess.GetMessage(api) : e.Message);
         }
 
-        await _connection.DisposeAsync();
+        await connection.DisposeAsync();
     }
 
     private static async Task<string> CreateAsync(
@@ -174,8 +161,8 @@ internal sealed class DockerExec : ITaskExec
     {
         try
         {
-            return await _services.Access.CallAsync<ContainerExecInspectResponse>(
-                (client, token) => client.Exec.InspectContainerExecAsync(_execId, token), cancellationToken);
+            return await services.Access.CallAsync<ContainerExecInspectResponse>(
+                (client, token) => client.Exec.InspectContainerExecAsync(execId, token), cancellationToken);
         }
         catch (DockerApiException e) when (e.StatusCode is HttpStatusCode.NotFound or HttpStatusCode.Conflict)
         {
@@ -197,21 +184,21 @@ internal sealed class DockerExec : ITaskExec
         await SignalAsync(Kill);
         if (!await WaitForEndAsync())
         {
-            DockerLog.ExecNotStopped(_services.Logger, _containerId, "its image may have no /bin/sh");
+            DockerLog.ExecNotStopped(services.Logger, containerId, "its image may have no /bin/sh");
         }
     }
 
     private async Task<bool> WaitForEndAsync()
     {
-        long start = _services.Time.GetTimestamp();
+        long begun = services.Time.GetTimestamp();
         while (await InspectAsync(CancellationToken.None) is { Running: true })
         {
-            if (_services.Time.GetElapsedTime(start) > HangUpTime)
+            if (services.Time.GetElapsedTime(begun) > HangUpTime)
             {
                 return false;
             }
 
-            await Task.Delay(RetryDelay, _services.Time);
+            await Task.Delay(RetryDelay, services.Time);
         }
 
         return true;
@@ -220,21 +207,21 @@ internal sealed class DockerExec : ITaskExec
     // Runs as the same user as the program, because other users may not read its environment.
     private async Task SignalAsync(string signal)
     {
-        var parameters = new ContainerExecCreateParameters { AttachStdout = true, Cmd = _marker.GetKillCommand(signal), User = _user };
-        string execId = await CreateAsync(_services, _containerId, parameters, CancellationToken.None);
-        await using ExecConnection connection = await ExecConnection.OpenAsync(_services.Access, execId, null, CancellationToken.None);
-        using var limit = new CancellationTokenSource(_services.Options.CallTimeout, _services.Time);
+        var parameters = new ContainerExecCreateParameters { AttachStdout = true, Cmd = marker.GetKillCommand(signal), User = start.User };
+        string killId = await CreateAsync(services, containerId, parameters, CancellationToken.None);
+        await using ExecConnection killer = await ExecConnection.OpenAsync(services.Access, killId, null, CancellationToken.None);
+        using var limit = new CancellationTokenSource(services.Options.CallTimeout, services.Time);
         try
         {
             byte[] output = new byte[1024];
-            while (!(await connection.Output.ReadOutputAsync(output, 0, output.Length, limit.Token)).EOF)
+            while (!(await killer.Output.ReadOutputAsync(output, 0, output.Length, limit.Token)).EOF)
             {
                 // The script has no output. The end of the stream is the end of the script.
             }
         }
         catch (Exception e) when (e is OperationCanceledException || EngineAccess.IsUnreachable(e))
         {
-            throw _services.Access.CreateUnreachableError(e);
+            throw services.Access.CreateUnreachableError(e);
         }
     }
 }

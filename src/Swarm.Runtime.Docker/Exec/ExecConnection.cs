@@ -14,21 +14,11 @@ namespace Swarm.Runtime.Docker.Exec;
 /// The connection to a program that the engine started in a container. The client library has such connections, too, but they cannot end
 /// only their input, and a waiting read blocks all writes.
 /// </summary>
-internal sealed class ExecConnection : IAsyncDisposable
+internal sealed class ExecConnection(HttpMessageInvoker http, HttpResponseMessage response, Stream connection, Stream stream, bool hasTerminal)
+    : IAsyncDisposable
 {
-    private readonly HttpMessageInvoker _http;
-    private readonly HttpResponseMessage _response;
-    private readonly Stream _connection;
-    private readonly Stream _stream;
-
-    private ExecConnection(HttpMessageInvoker http, HttpResponseMessage response, Stream connection, Stream stream, bool hasTerminal)
-    {
-        (_http, _response, _connection, _stream) = (http, response, connection, stream);
-        Output = new MultiplexedStream(stream, multiplexed: !hasTerminal);
-    }
-
     /// <summary>The output of the program.</summary>
-    public MultiplexedStream Output { get; }
+    public MultiplexedStream Output { get; } = new(stream, multiplexed: !hasTerminal);
 
     /// <summary>Starts a program that the engine has already created.</summary>
     /// <param name="access">The connection to the engine.</param>
@@ -91,28 +81,28 @@ internal sealed class ExecConnection : IAsyncDisposable
 
     public async Task WriteAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken)
     {
-        await _stream.WriteAsync(data, cancellationToken);
-        await _stream.FlushAsync(cancellationToken);
+        await stream.WriteAsync(data, cancellationToken);
+        await stream.FlushAsync(cancellationToken);
     }
 
     /// <summary>Ends the standard input. The output continues.</summary>
     public async Task CloseInputAsync()
     {
-        if (_connection is SslStream encrypted)
+        if (connection is SslStream encrypted)
         {
             await encrypted.ShutdownAsync();
         }
         else
         {
-            ((NetworkStream)_connection).Socket.Shutdown(SocketShutdown.Send);
+            ((NetworkStream)connection).Socket.Shutdown(SocketShutdown.Send);
         }
     }
 
     public async ValueTask DisposeAsync()
     {
         Output.Dispose();
-        _response.Dispose();
-        _http.Dispose();
-        await _connection.DisposeAsync();
+        response.Dispose();
+        http.Dispose();
+        await connection.DisposeAsync();
     }
 }

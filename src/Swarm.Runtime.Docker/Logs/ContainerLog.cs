@@ -28,7 +28,7 @@ internal static class ContainerLog
             ShowStderr = all || options.Streams.Contains(LogStream.Stderr),
             Timestamps = true,
             Follow = options.Follow,
-            Since = since is { } from ? UnixSeconds(from) : null,
+            Since = since is { } from ? EngineAccess.FormatTime(from) : null,
             Tail = after is null && LogSelection.Tail(options) is { } last ? last.ToString(CultureInfo.InvariantCulture) : "all",
         };
         using MultiplexedStream stream = await session.Client.Containers.GetContainerLogsAsync(containerId, desired, cancellationToken);
@@ -54,12 +54,5 @@ internal static class ContainerLog
         {
             yield return line;
         }
-    }
-
-    private static string UnixSeconds(DateTimeOffset time)
-    {
-        const int nanosPerTick = 100;
-        long nanos = time.UtcTicks % TimeSpan.TicksPerSecond * nanosPerTick;
-        return string.Create(CultureInfo.InvariantCulture, $"{time.ToUnixTimeSeconds()}.{nanos:D9}");
     }
 }

@@ -159,19 +159,11 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     public async Task<IReadOnlyList<(string Endpoint, string Container)>> GetEndpointsAsync(
         string networkId, CancellationToken cancellationToken)
     {
-        try
-        {
-            NetworkResponse network = await access.CallAsync<NetworkResponse>(
-                (client, token) => client.Networks.InspectNetworkAsync(networkId, token), cancellationToken);
-            return network.Containers is { } containers
-                ? [.. containers.Select(static c =>
-                    (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key))]
-                : [];
-        }
-        catch (DockerApiException e) when (e.StatusCode == HttpStatusCode.NotFound)
-        {
-            return [];
-        }
+        NetworkResponse network = await access.CallIfExistsAsync<NetworkResponse>(
+            (client, token) => client.Networks.InspectNetworkAsync(networkId, token), cancellationToken);
+        return network?.Containers is { } containers
+            ? [.. containers.Select(static c => (c.Value.EndpointID, c.Key.StartsWith(UnknownContainer, StringComparison.Ordinal) ? "" : c.Key))]
+            : [];
     }
 
     /// <summary>Gets whether an engine runs on this machine.</summary>
@@ -331,16 +323,7 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
             }
         }
 
-        var users = new ContainersListParameters
-        {
-            All = true,
-            Filters = new Dictionary<string, IDictionary<string, bool>>(StringComparer.Ordinal)
-            {
-                ["network"] = new Dictionary<string, bool>(StringComparer.Ordinal) { [network.Name] = true },
-            },
-        };
-        if ((await access.CallAsync<IList<ContainerListResponse>>(
-            (client, token) => client.Containers.ListContainersAsync(users, token), cancellationToken)).Count > 0)
+        if ((await access.ListContainersAsync(EngineAccess.Filters(("network", [network.Name])), cancellationToken)).Count > 0)
         {
             return false;
         }

@@ -203,22 +203,7 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
         return access.CallAsync((client, token) => client.Networks.ConnectNetworkAsync(network, parameters, token), cancellationToken);
     }
 
-    private async Task<IList<ContainerListResponse>> ListAsync(
-        IEnumerable<string> networks, IReadOnlyCollection<string> states, CancellationToken cancellationToken)
-    {
-        var wanted = new ContainersListParameters
-        {
-            All = true,
-            Filters = new Dictionary<string, IDictionary<string, bool>>(StringComparer.Ordinal) { ["network"] = Filter(networks) },
-        };
-        if (states.Count > 0)
-        {
-            wanted.Filters["status"] = Filter(states);
-        }
-
-        return await access.CallAsync<IList<ContainerListResponse>>(
-            (client, token) => client.Containers.ListContainersAsync(wanted, token), cancellationToken);
-    }
-
-    private static Dictionary<string, bool> Filter(IEnumerable<string> values) => values.ToDictionary(static v => v, static _ => true, StringComparer.Ordinal);
+    private Task<IList<ContainerListResponse>> ListAsync(
+        IReadOnlyCollection<string> networks, IReadOnlyCollection<string> states, CancellationToken cancellationToken) =>
+        access.ListContainersAsync(EngineAccess.Filters(("network", networks), ("status", states)), cancellationToken);
 }
