@@ -80,3 +80,8 @@ internal static class ContainerNetworks
     private static string AddressOf(ContainerNetwork network, AddressFamily family) =>
         network.Addresses.FirstOrDefault(a => a.AddressFamily == family)?.ToString() ?? "";
 }
+
+/// <summary>A network that a container joins.</summary>
+/// <param name="Network">The name of the network in the engine.</param>
+/// <param name="Endpoint">The settings of the container in the network. Null for the predefined networks, which have none.</param>
+internal sealed record ContainerJoin(string Network, EndpointSettings? Endpoint);

@@ -270,3 +270,6 @@ internal sealed class EngineAccess(DockerExecutorOptions options, TimeProvider t
         }
     }
 }
+
+/// <summary>A client and its API version.</summary>
+internal sealed record EngineSession(DockerClient Client, EngineApiVersion Version);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using System.Threading.Channels;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
@@ -190,4 +191,42 @@ internal sealed class EngineEvents(
             }
         }
     }
+}
+
+/// <summary>One event from the event stream of an engine.</summary>
+/// <param name="ContainerId">The id of the container. Null if the message contains none.</param>
+/// <param name="IsStart">True if the program of the container was started.</param>
+/// <param name="TaskId">The task of the container. Null if the container has no such label.</param>
+internal readonly record struct EngineEvent(string? ContainerId, bool IsStart = false, string? TaskId = null)
+{
+    /// <exception cref="JsonException">The line is not a JSON value.</exception>
+    public static EngineEvent Parse(string line)
+    {
+        using JsonDocument message = JsonDocument.Parse(line);
+        JsonElement actor = Find(message.RootElement, "Actor");
+        return new EngineEvent(
+            Text(actor, "ID"), Text(message.RootElement, "Action") == "start", Text(Find(actor, "Attributes"), ContainerLabels.TaskId));
+    }
+
+    private static JsonElement Find(JsonElement parent, string name) =>
+        parent.ValueKind == JsonValueKind.Object && parent.TryGetProperty(name, out JsonElement value) ? value : default;
+
+    private static string? Text(JsonElement parent, string name) =>
+        Find(parent, name) is { ValueKind: JsonValueKind.String } value ? value.GetString() : null;
+}
+
+/// <summary>Signals that the state of one container may have changed, because of an event or a lost connection to the engine.</summary>
+internal sealed class ContainerWatch(string containerId, Action<ContainerWatch> end) : IDisposable
+{
+    // One pending signal is enough, because its receiver reads the latest state of the container.
+    private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(
+        new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
+
+    public string ContainerId => containerId;
+
+    public void Signal() => _signals.Writer.TryWrite(true);
+
+    public async Task WaitAsync(CancellationToken cancellationToken) => await _signals.Reader.ReadAsync(cancellationToken);
+
+    public void Dispose() => end(this);
 }

@@ -363,3 +363,14 @@ internal sealed partial class ProcessRun : IDisposable
         }
     }
 }
+
+/// <summary>The states of a <see cref="ProcessRun"/>.</summary>
+internal enum RunState
+{
+    New,
+    Prepared,
+    Starting,
+    Running,
+    Ended,
+    Removed,
+}
