@@ -33,7 +33,7 @@ public class DnsBenchmarks
 
     /// <summary>One response.</summary>
     [Benchmark]
-    public DnsResult Answer() => _zone.WriteResponse(_query, _answer, isStream: false, _turn++, out _);
+    public bool Answer() => _zone.WriteResponse(_query, _answer, isStream: false, _turn++, out _) == DnsResult.Answered;
 
     private static DnsNetwork Network() => new("backend", Enumerable.Range(0, 1000).Select(static s =>
     {

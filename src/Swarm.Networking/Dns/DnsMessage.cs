@@ -32,9 +32,6 @@ internal readonly ref struct DnsMessage
     /// <summary>The flags.</summary>
     public DnsFlags Flags => (DnsFlags)(At(2) & ~(OpCodeMask | ResponseCodeMask));
 
-    /// <summary>The type of the query. 0 is a standard query. Other types are rare.</summary>
-    public int OpCode => (At(2) & OpCodeMask) >> 11;
-
     /// <summary>The result of the query.</summary>
     public DnsResponseCode ResponseCode => (DnsResponseCode)((HasEdns ? _bytes[Edns + 4] << 4 : 0) | (At(2) & ResponseCodeMask));
 

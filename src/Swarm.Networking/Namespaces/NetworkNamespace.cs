@@ -49,12 +49,6 @@ public sealed class NetworkNamespace : IDisposable
     /// <exception cref="NetlinkException"><c>/proc</c> is not available.</exception>
     public static NetworkNamespace OpenCurrent() => Open(CurrentThreadPath);
 
-    /// <summary>Opens the namespace of a process.</summary>
-    /// <param name="processId">The process id.</param>
-    /// <returns>The namespace. It remains valid after the process ends.</returns>
-    /// <exception cref="NetlinkException">The process does not exist, or permission was denied.</exception>
-    public static NetworkNamespace OpenForProcess(int processId) => Open($"/proc/{processId}/ns/net");
-
     /// <summary>Opens a namespace by its name.</summary>
     /// <param name="name">The name, as in <c>ip netns list</c>.</param>
     /// <returns>The namespace.</returns>

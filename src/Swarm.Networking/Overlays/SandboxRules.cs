@@ -109,7 +109,11 @@ internal static class SandboxRules
         }
         else
         {
-            yield return toTask with { Action = new PacketAction.Accept(), Mark = (PublishedPortForwarding.LocalMark, PublishedPortForwarding.MarkKinds, false) };
+            yield return toTask with
+            {
+                Action = new PacketAction.Accept(),
+                Mark = (PublishedPortForwarding.LocalMark, PublishedPortForwarding.MarkKinds, false),
+            };
             yield return toTask with { IsTranslated = true };
         }
 

@@ -119,7 +119,8 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
             return;
         }
 
-        ContainerNetwork[] networks = [.. host.Networks.Where(static n => EngineNetworkMapping.IsAttachable(n.Network)).Select(n => EngineNetworkMapping.Create(_name, n, []))];
+        ContainerNetwork[] networks =
+            [.. host.Networks.Where(static n => EngineNetworkMapping.IsAttachable(n.Network)).Select(n => EngineNetworkMapping.Create(_name, n, []))];
 
         // Definitions of networks never change.
         string ids = string.Join(' ', networks.Select(static n => n.Id));
