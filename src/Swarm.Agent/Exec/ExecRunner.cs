@@ -31,7 +31,7 @@ internal sealed partial class ExecRunner(
         _running++;
         try
         {
-            await using IRpcConnection connection = connector.Connect(manager, options.ManagerServerName);
+            await using IRpcConnection connection = connector.Connect(manager, SwarmAgentOptions.ManagerServerName);
             using AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call =
                 new NodeRequests.NodeRequestsClient(connection.Invoker).ServeExec(cancellationToken: stopping);
             await call.RequestStream.WriteAsync(new ServeExecRequest { ExecId = execId });

@@ -36,7 +36,7 @@ internal sealed partial class ImageRunner(
     {
         try
         {
-            await using IRpcConnection connection = connector.Connect(manager, options.ManagerServerName);
+            await using IRpcConnection connection = connector.Connect(manager, SwarmAgentOptions.ManagerServerName);
             using AsyncDuplexStreamingCall<ServeImagesRequest, NodeImagesRequest> call =
                 new NodeRequests.NodeRequestsClient(connection.Invoker).ServeImages(cancellationToken: stopping);
             await call.RequestStream.WriteAsync(new ServeImagesRequest { ImagesId = imagesId });

@@ -181,7 +181,7 @@ internal sealed partial class SessionRunner
     {
         try
         {
-            _connection = new SessionConnection(open.Epoch, _connector.Connect(open.Manager, _options.ManagerServerName), Step);
+            _connection = new SessionConnection(open.Epoch, _connector.Connect(open.Manager, SwarmAgentOptions.ManagerServerName), Step);
         }
         catch (SwarmException e)
         {

@@ -29,7 +29,7 @@ internal sealed partial class StatusReporter
     internal StatusReporter(SwarmAgentOptions options, Mailbox mailbox, ILogger logger)
     {
         _options = options;
-        _core = new StatusReporterCore(options.MaxStatusesPerReport);
+        _core = new StatusReporterCore(SwarmAgentOptions.MaxStatusesPerReport);
         _mailbox = mailbox;
         _logger = logger;
         _clock = new MonotonicClock(mailbox.Time);

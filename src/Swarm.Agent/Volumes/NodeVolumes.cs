@@ -237,7 +237,7 @@ internal sealed partial class NodeVolumes
         VolumePaths paths = VolumePaths.Of(_options.VolumeDirectory, step.Volume.Id);
         string error = await CallAsync(
             step.Volume.Driver?.Name ?? "",
-            _options.VolumeCallTimeout,
+            SwarmAgentOptions.VolumeCallTimeout,
             (plugin, token) => step.IsRemoved
                 ? plugin.UnpublishAsync(step.Volume, paths, token) : plugin.PublishAsync(step.Volume, paths, ReadSecrets(step.Volume), token));
         if (_stopping.IsCancellationRequested)

@@ -29,9 +29,9 @@ public sealed class HostNetworking : IAsyncDisposable
     private readonly HostNetworkingOptions _options;
     private readonly ManagedNamespaces _namespaces;
     private readonly OverlayPlan _plan;
-    private readonly HostPorts _ports;
+    private readonly PortReservations _ports;
     private readonly HostEncryption _encryption;
-    private readonly HostForwarding _forwarding;
+    private readonly IpForwardSetting _forwarding;
     private readonly TaskDnsServers? _dnsServers;
     private readonly BalancerDnsServers? _balancerDnsServers;
     private HostNetworks? _desired;
@@ -59,8 +59,8 @@ public sealed class HostNetworking : IAsyncDisposable
         IptablesBackend? ownRules = Capabilities.HasNftables && Balancer != BalancerKind.Iptables ? null : Capabilities.Iptables;
         _namespaces = new ManagedNamespaces(hasIpvs, Capabilities.Iptables, ownRules, _options.DrainTime);
         _plan = new OverlayPlan(hasIpvs, _options.IdleTimeout);
-        _ports = new HostPorts(_namespaces.Host);
-        _forwarding = new HostForwarding(_namespaces);
+        _ports = new PortReservations(_namespaces.Host);
+        _forwarding = new IpForwardSetting(_namespaces);
         _encryption = new HostEncryption(_namespaces.Host, Capabilities.HasNftables, Capabilities.Iptables);
         if (_options.Dns is { } dns)
         {

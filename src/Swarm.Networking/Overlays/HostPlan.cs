@@ -15,7 +15,7 @@ namespace Swarm.Networking.Overlays;
 /// </summary>
 /// <param name="desired">The desired state.</param>
 /// <param name="isRestricted">
-/// For IPv4 and IPv6: whether the host forwards only packets of the owner's networks. See <see cref="HostForwarding"/>.
+/// For IPv4 and IPv6: whether the host forwards only packets of the owner's networks. See <see cref="IpForwardSetting"/>.
 /// </param>
 /// <param name="idleTimeout">How long TCP connections without packets continue to work. The default value means: as configured.</param>
 internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRestricted, TimeSpan idleTimeout)
@@ -83,7 +83,7 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
             bool isIPv6 = balancer.AddressFamily == AddressFamily.InterNetworkV6;
             (IPNetwork range, IPAddress here, IPAddress there) = GetUplinkAddresses(network, isIPv6);
             _links.Add(new AddressEntry(name, here, range.PrefixLength));
-            _links.Add(new SettingEntry(HostForwarding.PathOf(isIPv6), "1") { IsAfterRules = true });
+            _links.Add(new SettingEntry(IpForwardSetting.PathOf(isIPv6), "1") { IsAfterRules = true });
             _links.AddRange(OverlayPlan.GetTrackingTimeout(idleTimeout));
             if (!isIPv6)
             {

@@ -9,7 +9,7 @@ namespace Swarm.Networking.Overlays;
 /// ends with the last network. If forwarding was enabled before, other programs need it, and their packets are not restricted. Not
 /// thread-safe.
 /// </summary>
-internal sealed class HostForwarding(ManagedNamespaces namespaces)
+internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
 {
     // For IPv4 and IPv6. Null: not known yet.
     private readonly bool?[] _isOurs = [null, null];

@@ -271,7 +271,7 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     /// <summary>
     /// Gets the mark of packets to a virtual address. The mark is the address itself, so it is not necessary to store marks. For IPv6, it
     /// contains the last 32 bits of the address, and the highest bit is set. These marks are always higher than the marks of published
-    /// ports (<see cref="SandboxRules.MarkOf"/>).
+    /// ports (<see cref="PublishedPortForwarding.MarkOf"/>).
     /// </summary>
     internal static uint MarkOf(IPAddress virtualAddress)
     {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Secrets;
+using NodeDescription = Swarm.Api.NodeDescription;
 
 namespace Swarm.Runtime.Docker.Containers;
 

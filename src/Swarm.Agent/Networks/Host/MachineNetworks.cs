@@ -23,7 +23,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     private readonly NodeState _state;
     private readonly NodeRecords _records;
     private readonly KernelWorker _worker;
-    private readonly IForeignEndpoints? _engines;
+    private readonly ForeignEndpoints? _engines;
     private readonly SemaphoreSlim _reconciling = new(1);
     private readonly CancellationTokenSource _stop = new();
     private Task _maintenance = Task.CompletedTask;

@@ -10,7 +10,7 @@ namespace Swarm.Networking.Overlays;
 /// transport nothing: see <see cref="PublishedPortForwarding"/>. The listeners for TCP use only IPv4. If a network has no IPv6, an IPv6
 /// connection is refused, and the client tries IPv4 next. Not thread-safe.
 /// </summary>
-internal sealed class HostPorts(NetworkNamespace host) : IDisposable
+internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 {
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
     private readonly Dictionary<Listener, Socket> _reserved = [];

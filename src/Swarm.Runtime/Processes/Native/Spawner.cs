@@ -51,7 +51,7 @@ internal static unsafe class Spawner
             {
                 if (network is not null)
                 {
-                    NetworkEntry.Enter(network);
+                    ThreadNetwork.Enter(network);
                 }
 
                 if (user is not null)

@@ -5,7 +5,7 @@ using Swarm.Unix;
 namespace Swarm.Runtime.Process;
 
 /// <summary>Moves a thread into the network of a task, so that programs that it starts run there.</summary>
-internal static class NetworkEntry
+internal static class ThreadNetwork
 {
     private const string ResolvConf = "/etc/resolv.conf";
     private const string Namespaces = "/run/netns";

@@ -20,7 +20,7 @@ internal sealed partial class GossipMachine
     /// <param name="now">The current time.</param>
     public void OnPacket(ReadOnlyMemory<byte> message, IPEndPoint from, DateTimeOffset now)
     {
-        Step(now, () => Guard(() => MessageReader.Read(
+        Step(now, () => Guard(() => GossipReader.Read(
             message, MaxExpandedPacket, (kind, content) => Guard(() => OnPacketPart(kind, content, from)))));
     }
 
@@ -31,7 +31,7 @@ internal sealed partial class GossipMachine
     public ReadOnlyMemory<byte>? OnStream(ReadOnlyMemory<byte> message, DateTimeOffset now)
     {
         ReadOnlyMemory<byte>? response = null;
-        Step(now, () => Guard(() => MessageReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
+        Step(now, () => Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
         {
             switch (kind)
             {
@@ -76,7 +76,7 @@ internal sealed partial class GossipMachine
             return;
         }
 
-        Guard(() => MessageReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
+        Guard(() => GossipReader.Read(message, _context.Options.MaxStreamBytes, (kind, content) =>
         {
             if (kind == MessageKind.Ack)
             {
@@ -134,7 +134,7 @@ internal sealed partial class GossipMachine
                 break;
             case MessageKind.Nack:
                 break;
-            case MessageKind.Alive when MemberRecord.ReadAlive(body) is { } member:
+            case MessageKind.Alive when MemberAnnouncement.ReadAlive(body) is { } member:
                 _members.OnAlive(member);
                 break;
             case MessageKind.Suspect:
@@ -152,7 +152,7 @@ internal sealed partial class GossipMachine
 
     private void Merge(ExchangeMessage message)
     {
-        foreach (MemberRecord member in message.Members)
+        foreach (MemberAnnouncement member in message.Members)
         {
             _members.OnListed(member);
         }

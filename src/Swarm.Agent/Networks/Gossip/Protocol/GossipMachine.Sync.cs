@@ -37,8 +37,8 @@ internal sealed partial class GossipMachine
     private static ReadOnlyMemory<byte> CreateDataStream(byte[] data)
     {
         var output = new ArrayBufferWriter<byte>(data.Length + 32);
-        MessageWriter.Write(output, MessageKind.Data);
-        MessageWriter.Write(output, ("UserMsgLen", data.Length));
+        GossipWriter.Write(output, MessageKind.Data);
+        GossipWriter.Write(output, ("UserMsgLen", data.Length));
         output.Write(data);
         return output.WrittenMemory;
     }
@@ -144,11 +144,11 @@ internal sealed partial class GossipMachine
             _members.News.Clear();
         }
 
-        int space = _context.Options.MaxPacketBytes - MessageWriter.CompoundOverhead;
-        _members.News.Take(messages, ref space, MessageWriter.PartOverhead, _members.All.Count + 1);
+        int space = _context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead;
+        _members.News.Take(messages, ref space, GossipWriter.PartOverhead, _members.All.Count + 1);
         if (messages.Count > 0)
         {
-            ReadOnlyMemory<byte> packet = MessageWriter.Join(messages);
+            ReadOnlyMemory<byte> packet = GossipWriter.Join(messages);
             receivers.ForEach(r => _context.Send(r.Record.Address, packet));
         }
 
@@ -179,7 +179,7 @@ internal sealed partial class GossipMachine
         }
 
         var batch = new Batch { Items = { messages.Select(static m => new Batch.Types.Item { Data = UnsafeByteOperations.UnsafeWrap(m) }) } };
-        byte[] packet = MessageWriter.CreateData(new Data { Kind = DataKind.Batch, Content = batch.ToByteString() }.ToByteArray());
+        byte[] packet = GossipWriter.CreateData(new Data { Kind = DataKind.Batch, Content = batch.ToByteString() }.ToByteArray());
         foreach (Member receiver in _context.Random.Choose(all, NewsReceivers))
         {
             _context.Send(receiver.Record.Address, packet);

@@ -52,7 +52,7 @@ internal sealed class BroadcastQueue(int maxMessages, int maxBytes)
         List<Item>? taken = null;
         foreach (Item item in _order)
         {
-            if (space <= overhead || messages.Count == MessageWriter.MaxParts)
+            if (space <= overhead || messages.Count == GossipWriter.MaxParts)
             {
                 break;
             }

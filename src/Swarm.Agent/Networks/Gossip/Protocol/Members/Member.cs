@@ -2,10 +2,10 @@
 namespace Swarm.Networking.Gossip;
 
 /// <summary>Another member, with the opinion of the group and this member's own experience. Not thread-safe.</summary>
-internal sealed class Member(MemberRecord record)
+internal sealed class Member(MemberAnnouncement record)
 {
     /// <summary>Gets or sets what the group says about the member.</summary>
-    public MemberRecord Record { get; set; } = record;
+    public MemberAnnouncement Record { get; set; } = record;
 
     public string Name => Record.Name;
 

@@ -11,7 +11,7 @@ namespace Swarm.Networking.Gossip;
 /// <param name="State">The state.</param>
 /// <param name="Versions">The versions of the protocol.</param>
 /// <param name="Meta">Data that this protocol does not use. Docker Engines have none.</param>
-internal sealed record MemberRecord(
+internal sealed record MemberAnnouncement(
     string Name, IPEndPoint Address, uint Incarnation, MemberState State, ReadOnlyMemory<byte> Versions, ReadOnlyMemory<byte> Meta)
 {
     private const int MaxMeta = 512;
@@ -24,25 +24,25 @@ internal sealed record MemberRecord(
 
     /// <summary>Reads the content of a message of the kind <see cref="MessageKind.Alive"/>.</summary>
     /// <returns>The member. Null if its address or its versions are impossible.</returns>
-    public static MemberRecord? ReadAlive(MessageBody body) => Read(body, body.GetText("Node"), MemberState.Alive);
+    public static MemberAnnouncement? ReadAlive(MessageBody body) => Read(body, body.GetText("Node"), MemberState.Alive);
 
     /// <summary>Reads a member of a list.</summary>
     /// <returns>The member. Null if its values are impossible.</returns>
-    public static MemberRecord? ReadListed(MessageBody body) =>
+    public static MemberAnnouncement? ReadListed(MessageBody body) =>
         body.GetNumber("State") is <= (uint)MemberState.Left and var state ? Read(body, body.GetText("Name"), (MemberState)state) : null;
 
     /// <summary>Creates a message of the kind <see cref="MessageKind.Alive"/>.</summary>
-    public byte[] ToAlive() => MessageWriter.Create(
+    public byte[] ToAlive() => GossipWriter.Create(
         MessageKind.Alive,
         ("Incarnation", Incarnation), ("Node", Name), ("Addr", Address.Address), ("Port", Address.Port), ("Meta", Meta), ("Vsn", Versions));
 
     /// <summary>Writes the member as a part of a list.</summary>
-    public void WriteListed(IBufferWriter<byte> output) => MessageWriter.Write(
+    public void WriteListed(IBufferWriter<byte> output) => GossipWriter.Write(
         output,
         ("Name", Name), ("Addr", Address.Address), ("Port", Address.Port), ("Meta", Meta),
         ("Incarnation", Incarnation), ("State", (int)State), ("Vsn", Versions));
 
-    private static MemberRecord? Read(MessageBody body, string name, MemberState state)
+    private static MemberAnnouncement? Read(MessageBody body, string name, MemberState state)
     {
         // The records outlive the received message, so they must not refer to it.
         byte[] versions = body.GetBytes("Vsn").ToArray();
@@ -52,7 +52,7 @@ internal sealed record MemberRecord(
         bool hasVersions = versions is [> 0, _, _, _, _, _] && versions[0] <= versions[2] && versions[2] <= versions[1];
         return name.Length > 0 && hasVersions && meta.Length <= MaxMeta
             && body.GetAddress("Addr", "Port") is { } address && IsPossible(address.Address)
-                ? new MemberRecord(name, address, body.GetNumber("Incarnation"), state, versions, meta)
+                ? new MemberAnnouncement(name, address, body.GetNumber("Incarnation"), state, versions, meta)
                 : null;
     }
 

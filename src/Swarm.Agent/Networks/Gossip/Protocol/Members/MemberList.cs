@@ -22,9 +22,9 @@ internal sealed class MemberList
     public MemberList(GossipContext context)
     {
         _context = context;
-        Self = new MemberRecord(
-            context.Options.Name, context.Options.Address, 1, MemberState.Alive, MemberRecord.OwnVersions, ReadOnlyMemory<byte>.Empty);
-        News = new BroadcastQueue(MaxNews, context.Options.MaxPacketBytes - MessageWriter.CompoundOverhead - MessageWriter.PartOverhead);
+        Self = new MemberAnnouncement(
+            context.Options.Name, context.Options.Address, 1, MemberState.Alive, MemberAnnouncement.OwnVersions, ReadOnlyMemory<byte>.Empty);
+        News = new BroadcastQueue(MaxNews, context.Options.MaxPacketBytes - GossipWriter.CompoundOverhead - GossipWriter.PartOverhead);
     }
 
     /// <summary>Called when a member becomes reachable: it is new, or it responds again.</summary>
@@ -40,7 +40,7 @@ internal sealed class MemberList
     public BroadcastQueue News { get; }
 
     /// <summary>This member.</summary>
-    public MemberRecord Self { get; private set; }
+    public MemberAnnouncement Self { get; private set; }
 
     /// <summary>All other members, ordered by name, including members that left or do not respond.</summary>
     public IReadOnlyCollection<Member> All => _members.Values;
@@ -57,7 +57,7 @@ internal sealed class MemberList
     public bool IsReachable(string name) => name == Self.Name || Find(name) is { IsReachable: true };
 
     /// <summary>Processes the statement that a member is alive.</summary>
-    public void OnAlive(MemberRecord record)
+    public void OnAlive(MemberAnnouncement record)
     {
         if (record.Name == Self.Name)
         {
@@ -143,7 +143,7 @@ internal sealed class MemberList
     }
 
     /// <summary>Processes the complete list of another member.</summary>
-    public void OnListed(MemberRecord record)
+    public void OnListed(MemberAnnouncement record)
     {
         switch (record.State)
         {
@@ -167,7 +167,7 @@ internal sealed class MemberList
     /// Processes what a member says about itself in an exchange. If the member was lost, its address may be wrong here. It is still lost until
     /// it responds.
     /// </summary>
-    public void OnContact(MemberRecord record)
+    public void OnContact(MemberAnnouncement record)
     {
         if (Find(record.Name) is { LostAt: not null, State: not MemberState.Left } member && record.State == MemberState.Alive)
         {
@@ -230,7 +230,7 @@ internal sealed class MemberList
     /// Gets the list for an exchange with another member. It does not contain members that only this member cannot reach: the others must not
     /// suspect them because of that.
     /// </summary>
-    public IEnumerable<MemberRecord> ToList() =>
+    public IEnumerable<MemberAnnouncement> ToList() =>
         _members.Values.Where(static m => m.IsReachable || m.State != MemberState.Alive).Select(static m => m.Record).Prepend(Self);
 
     /// <summary>Removes members that left or did not respond for a long time.</summary>
@@ -244,7 +244,7 @@ internal sealed class MemberList
         return old;
     }
 
-    private static bool IsImpossible(uint incarnation, MemberRecord known) =>
+    private static bool IsImpossible(uint incarnation, MemberAnnouncement known) =>
         incarnation > known.Incarnation && incarnation - known.Incarnation > MaxIncarnationStep;
 
     private static void Doubt(IEnumerable<Member> members)
@@ -255,7 +255,7 @@ internal sealed class MemberList
         }
     }
 
-    private void OnAliveSelf(MemberRecord record)
+    private void OnAliveSelf(MemberAnnouncement record)
     {
         if (!record.Address.Equals(Self.Address))
         {
@@ -281,7 +281,7 @@ internal sealed class MemberList
         Announce(Self);
     }
 
-    private void Announce(MemberRecord record) => News.Add("member " + record.Name, record.ToAlive());
+    private void Announce(MemberAnnouncement record) => News.Add("member " + record.Name, record.ToAlive());
 
     // Otherwise this member, not the others, probably has a problem.
     private bool ReachesHalf()
@@ -306,5 +306,5 @@ internal sealed record Accusation(uint Incarnation, string Member, string From)
 {
     public static Accusation Read(MessageBody body) => new(body.GetNumber("Incarnation"), body.GetText("Node"), body.GetText("From"));
 
-    public byte[] ToMessage(MessageKind kind) => MessageWriter.Create(kind, ("Incarnation", Incarnation), ("Node", Member), ("From", From));
+    public byte[] ToMessage(MessageKind kind) => GossipWriter.Create(kind, ("Incarnation", Incarnation), ("Node", Member), ("From", From));
 }

@@ -78,7 +78,7 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
             _requests.Remove(sequence);
             if (request.WantsNack)
             {
-                context.Send(request.From, MessageWriter.Create(MessageKind.Nack, ("SeqNo", request.Sequence)));
+                context.Send(request.From, GossipWriter.Create(MessageKind.Nack, ("SeqNo", request.Sequence)));
             }
         }
 
@@ -98,7 +98,7 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
         }
         else if (_requests.Remove(sequence, out Request? request))
         {
-            context.Send(request.From, MessageWriter.Create(MessageKind.Ack, ("SeqNo", request.Sequence), ("Payload", null)));
+            context.Send(request.From, GossipWriter.Create(MessageKind.Ack, ("SeqNo", request.Sequence), ("Payload", null)));
         }
     }
 
@@ -114,7 +114,7 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
     /// <summary>Processes a probe of this member.</summary>
     /// <returns>The response. Null if the probe is for another member: this one has the same address as an earlier member.</returns>
     public byte[]? OnPing(MessageBody body) => body.GetText("Node") is { Length: > 0 } name && name != members.Self.Name
-        ? null : MessageWriter.Create(MessageKind.Ack, ("SeqNo", body.GetNumber("SeqNo")), ("Payload", null));
+        ? null : GossipWriter.Create(MessageKind.Ack, ("SeqNo", body.GetNumber("SeqNo")), ("Payload", null));
 
     /// <summary>Probes a member for another member. Only known members are probed, so that nobody can use this member to send packets to any
     /// address.</summary>
@@ -139,7 +139,7 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
 
     private uint NextSequence() => ++_sequence;
 
-    private byte[] CreatePing(uint sequence, Member member) => MessageWriter.Create(
+    private byte[] CreatePing(uint sequence, Member member) => GossipWriter.Create(
         MessageKind.Ping,
         ("SeqNo", sequence), ("Node", member.Name), ("SourceAddr", members.Self.Address.Address),
         ("SourcePort", members.Self.Address.Port), ("SourceNode", members.Self.Name));
@@ -194,14 +194,14 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
         byte[] ping = CreatePing(sequence, member);
 
         // A member that the group suspects learns it at once, so that it can correct it.
-        context.Send(member.Record.Address, member.State == MemberState.Alive ? ping : MessageWriter.Join(
+        context.Send(member.Record.Address, member.State == MemberState.Alive ? ping : GossipWriter.Join(
             [ping, new Accusation(member.Record.Incarnation, member.Name, members.Self.Name).ToMessage(MessageKind.Suspect)]));
     }
 
     private void AskHelpers(uint sequence, Probe probe)
     {
         probe.HasHelpers = true;
-        byte[] request = MessageWriter.Create(
+        byte[] request = GossipWriter.Create(
             MessageKind.IndirectPing,
             ("SeqNo", sequence), ("Target", probe.Member.Record.Address.Address), ("Port", probe.Member.Record.Address.Port),
             ("Node", probe.Member.Name), ("Nack", false), ("SourceAddr", members.Self.Address.Address),

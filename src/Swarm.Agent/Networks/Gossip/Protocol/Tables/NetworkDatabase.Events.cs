@@ -18,7 +18,7 @@ internal sealed partial class NetworkDatabase
         if (message.Change == MemberEvent.Types.Change.Left)
         {
             RemoveMember(message.Member);
-            members.News.Add("event " + message.Member, MessageWriter.CreateData(data));
+            members.News.Add("event " + message.Member, GossipWriter.CreateData(data));
         }
     }
 
@@ -53,7 +53,7 @@ internal sealed partial class NetworkDatabase
 
             if (!data.IsEmpty)
             {
-                members.News.Add($"network {message.Network} {message.Member}", MessageWriter.CreateData(data));
+                members.News.Add($"network {message.Network} {message.Member}", GossipWriter.CreateData(data));
             }
         }
     }

@@ -112,7 +112,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     }
 
     /// <summary>Creates the event that this member leaves.</summary>
-    public void Leave() => members.News.Add("event " + members.Self.Name, MessageWriter.CreateData(ToData(
+    public void Leave() => members.News.Add("event " + members.Self.Name, GossipWriter.CreateData(ToData(
         DataKind.Member, new MemberEvent { Change = MemberEvent.Types.Change.Left, Time = ++_time, Member = members.Self.Name })));
 
     /// <summary>Creates a message with all entries of some networks.</summary>
@@ -230,7 +230,7 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
 
     private void Announce(string network, ulong time, bool hasLeft) => members.News.Add(
         $"network {network} {members.Self.Name}",
-        MessageWriter.CreateData(ToData(DataKind.Attachment, new AttachmentEvent
+        GossipWriter.CreateData(ToData(DataKind.Attachment, new AttachmentEvent
         {
             Change = hasLeft ? AttachmentEvent.Types.Change.Left : AttachmentEvent.Types.Change.Joined,
             Time = time,

@@ -7,7 +7,7 @@ namespace Swarm.Networking.Gossip;
 /// <param name="Members">The members.</param>
 /// <param name="Data">The networks: a <see cref="Wire.Data"/> message. Empty if the sender has none.</param>
 /// <param name="IsJoin">Whether the sender does not know the other members yet.</param>
-internal sealed record ExchangeMessage(IReadOnlyList<MemberRecord> Members, ReadOnlyMemory<byte> Data, bool IsJoin)
+internal sealed record ExchangeMessage(IReadOnlyList<MemberAnnouncement> Members, ReadOnlyMemory<byte> Data, bool IsJoin)
 {
     /// <summary>Reads a message.</summary>
     /// <param name="message">The message without its first byte.</param>
@@ -23,10 +23,10 @@ internal sealed record ExchangeMessage(IReadOnlyList<MemberRecord> Members, Read
             throw new InvalidDataException($"a list has {count} members");
         }
 
-        var members = new List<MemberRecord>();
+        var members = new List<MemberAnnouncement>();
         for (uint i = 0; i < count; i++)
         {
-            if (MemberRecord.ReadListed(MessageBody.Read(message[at..], out int length)) is { } member)
+            if (MemberAnnouncement.ReadListed(MessageBody.Read(message[at..], out int length)) is { } member)
             {
                 members.Add(member);
             }
@@ -44,9 +44,9 @@ internal sealed record ExchangeMessage(IReadOnlyList<MemberRecord> Members, Read
     public ReadOnlyMemory<byte> ToMessage()
     {
         var output = new ArrayBufferWriter<byte>();
-        MessageWriter.Write(output, MessageKind.Exchange);
-        MessageWriter.Write(output, ("Nodes", Members.Count), ("UserStateLen", Data.Length), ("Join", IsJoin));
-        foreach (MemberRecord member in Members)
+        GossipWriter.Write(output, MessageKind.Exchange);
+        GossipWriter.Write(output, ("Nodes", Members.Count), ("UserStateLen", Data.Length), ("Join", IsJoin));
+        foreach (MemberAnnouncement member in Members)
         {
             member.WriteListed(output);
         }

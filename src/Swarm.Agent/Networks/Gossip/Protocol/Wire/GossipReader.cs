@@ -4,7 +4,7 @@ using System.Buffers.Binary;
 namespace Swarm.Networking.Gossip;
 
 /// <summary>Unpacks messages that contain other messages.</summary>
-internal static class MessageReader
+internal static class GossipReader
 {
     private const int MaxDepth = 4;
     private const int ChecksumBytes = 4;
@@ -59,12 +59,12 @@ internal static class MessageReader
     private static List<ReadOnlyMemory<byte>> Split(ReadOnlyMemory<byte> content)
     {
         int count = content.IsEmpty ? 0 : content.Span[0];
-        int at = 1 + (MessageWriter.PartOverhead * count);
+        int at = 1 + (GossipWriter.PartOverhead * count);
         var parts = new List<ReadOnlyMemory<byte>>(count);
         for (int i = 0; i < count; i++)
         {
             int length = at <= content.Length
-                ? BinaryPrimitives.ReadUInt16BigEndian(content.Span[(1 + (MessageWriter.PartOverhead * i))..]) : int.MaxValue;
+                ? BinaryPrimitives.ReadUInt16BigEndian(content.Span[(1 + (GossipWriter.PartOverhead * i))..]) : int.MaxValue;
             if (length > content.Length - at)
             {
                 throw new InvalidDataException("a compound message is not complete");

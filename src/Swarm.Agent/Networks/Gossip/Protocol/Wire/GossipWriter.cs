@@ -7,7 +7,7 @@ using MessagePack;
 namespace Swarm.Networking.Gossip;
 
 /// <summary>Writes messages in the format that <see cref="MessageBody"/> reads.</summary>
-internal static class MessageWriter
+internal static class GossipWriter
 {
     /// <summary>The maximum number of parts in a compound message.</summary>
     public const int MaxParts = 255;
