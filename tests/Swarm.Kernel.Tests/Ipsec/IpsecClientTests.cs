@@ -52,12 +52,12 @@ public sealed class IpsecClientTests : IDisposable
     }
 
     [Theory]
-    [InlineData(IpsecDirection.Out, "192.168.50.1/32", "192.168.50.2/32")]
-    [InlineData(IpsecDirection.In, "192.168.0.0/17", "0.0.0.0/0")]
-    [InlineData(IpsecDirection.Forward, "fd50::/64", "fd50::2/128")]
-    public void Policy_ReadsBackAsItWasMade_IsReplaced_AndGoes(IpsecDirection direction, string source, string destination)
+    [InlineData(nameof(IpsecDirection.Out), "192.168.50.1/32", "192.168.50.2/32")]
+    [InlineData(nameof(IpsecDirection.In), "192.168.0.0/17", "0.0.0.0/0")]
+    [InlineData(nameof(IpsecDirection.Forward), "fd50::/64", "fd50::2/128")]
+    public void Policy_ReadsBackAsItWasMade_IsReplaced_AndGoes(string direction, string source, string destination)
     {
-        var policy = new IpsecPolicy(direction, IPNetwork.Parse(source), IPNetwork.Parse(destination))
+        var policy = new IpsecPolicy(Enum.Parse<IpsecDirection>(direction), IPNetwork.Parse(source), IPNetwork.Parse(destination))
         {
             Protocol = ProtocolType.Udp,
             SourcePort = 1234,
