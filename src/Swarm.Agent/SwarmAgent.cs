@@ -12,7 +12,6 @@ using Swarm.Agent.Tasks;
 using Swarm.Agent.Threading;
 using Swarm.Agent.Volumes;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;

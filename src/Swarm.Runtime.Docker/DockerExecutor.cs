@@ -3,7 +3,6 @@ using Docker.DotNet;
 using Docker.DotNet.Models;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Attachments;

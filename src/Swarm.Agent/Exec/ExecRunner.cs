@@ -3,7 +3,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Tasks;
 using Swarm.Api.Ext;
-using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;
 

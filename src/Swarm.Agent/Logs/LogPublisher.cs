@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;

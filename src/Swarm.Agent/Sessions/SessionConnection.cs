@@ -29,6 +29,8 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
     /// <summary>Cancelled when the session ends.</summary>
     internal CancellationToken Closed => _end.Token;
 
+    internal static SessionConnection Open(int epoch, IRpcConnection connection, Action<SessionInput> onInput) => new(epoch, connection, onInput);
+
     internal void PartEnded(SessionPart part, StatusCode status, string detail) => onInput(new SessionInput.PartEnded(epoch, part, status, detail));
 
     internal void Report(SessionInput input) => onInput(input);

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Threading;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 
@@ -181,7 +180,7 @@ internal sealed partial class SessionRunner
     {
         try
         {
-            _connection = new SessionConnection(open.Epoch, _connector.Connect(open.Manager, SwarmAgentOptions.ManagerServerName), Step);
+            _connection = SessionConnection.Open(open.Epoch, _connector.Connect(open.Manager, SwarmAgentOptions.ManagerServerName), Step);
         }
         catch (SwarmException e)
         {

@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Agent.Assignments;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
-using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Threading;

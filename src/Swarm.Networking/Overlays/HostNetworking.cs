@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Networking.Firewall;
-using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 using Swarm.Networking.Netlink;
 using Swarm.Networking.State;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Networking.Firewall;
 using Swarm.Networking.Links;
-using Swarm.Networking.Netlink;
 
 namespace Swarm.Networking.State;
 

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
-using System.Net;
 using System.Net.Sockets;
 using Docker.DotNet.Models;
 using Swarm.Runtime.Docker.Networks;

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Docker.DotNet.Models;
-using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Secrets;
 using NodeDescription = Swarm.Api.NodeDescription;
 

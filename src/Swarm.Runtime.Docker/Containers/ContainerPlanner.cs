@@ -4,7 +4,6 @@ using System.Globalization;
 using Docker.DotNet.Models;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Secrets;
 using ApiTask = Swarm.Api.Objects.Task;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using System.Text;
 using Docker.DotNet;
 using Docker.DotNet.Models;
 using Swarm.Api;

@@ -2,7 +2,6 @@
 using System.Globalization;
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;

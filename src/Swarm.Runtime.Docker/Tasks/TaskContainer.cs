@@ -2,7 +2,6 @@
 using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
-using Swarm.Api;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
 using ApiTask = Swarm.Api.Objects.Task;

@@ -4,7 +4,6 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 

@@ -2,7 +2,6 @@
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.Networking.Agent.Containers;
 using Swarm.Runtime;
 
 namespace Swarm.Networking.Agent.Docker;

@@ -2,7 +2,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Networking.Agent.Containers;

@@ -4,7 +4,6 @@ using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Networking.Gossip;

@@ -2,7 +2,6 @@
 using System.Net;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
-using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;

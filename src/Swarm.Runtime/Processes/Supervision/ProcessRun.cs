@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
