@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Immutable;
-using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Rpc;
 using Swarm.Runtime;
 using ApiTask = Swarm.Api.Objects.Task;
 
@@ -238,7 +236,7 @@ internal sealed partial class NodeVolumes
         VolumePaths paths = VolumePaths.Of(_options.VolumeDirectory, step.Volume.Id);
         string error = await CallAsync(
             step.Volume.Driver?.Name ?? "",
-            _options.VolumeCallTimeout,
+            SwarmAgentOptions.VolumeCallTimeout,
             (plugin, token) => step.IsRemoved
                 ? plugin.UnpublishAsync(step.Volume, paths, token) : plugin.PublishAsync(step.Volume, paths, ReadSecrets(step.Volume), token));
         if (_stopping.IsCancellationRequested)
@@ -293,7 +291,7 @@ internal sealed partial class NodeVolumes
         {
             // The code of the plugin or the access to its directories failed. The machine tries again.
             return limit.IsCancellationRequested ? $"plugin {name} did not respond within {timeout.TotalSeconds:0.###} s"
-                : (e is RpcException rpc ? RpcErrors.ToSwarmException(rpc).Message : e.Message).ReplaceLineEndings(" ");
+                : ErrorText.Of(e).ReplaceLineEndings(" ");
         }
     }
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
 
@@ -65,11 +65,11 @@ public sealed class InProcessTaskContext
 
     /// <summary>Writes text to the standard output of the task. Text with line breaks becomes several lines.</summary>
     /// <param name="text">The text.</param>
-    public void WriteLine(string text) => _run.Write(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
+    public void WriteLine(string text) => _run.Log.Append(LogStream.Stdout, Encoding.UTF8.GetBytes(text));
 
     /// <summary>Writes text to the error output of the task. Text with line breaks becomes several lines.</summary>
     /// <param name="text">The text.</param>
-    public void WriteErrorLine(string text) => _run.Write(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
+    public void WriteErrorLine(string text) => _run.Log.Append(LogStream.Stderr, Encoding.UTF8.GetBytes(text));
 
     /// <summary>
     /// Reports to the cluster that the work listens on a port of the node. A second report for the same port and protocol replaces the
@@ -169,5 +169,25 @@ public sealed class InProcessTaskContext
         public static readonly NoServices Instance = new();
 
         public object? GetService(Type serviceType) => null;
+    }
+}
+
+/// <summary>Creates the configuration for the work of one task.</summary>
+internal static class InProcessConfiguration
+{
+    /// <summary>An empty configuration.</summary>
+    public static IConfiguration Empty { get; } = new ConfigurationRoot([]);
+
+    /// <summary>Creates a configuration from the host program's section for the work. The task's settings override its values.</summary>
+    public static ConfigurationRoot Create(InProcessExecutorOptions options, string work, IReadOnlyDictionary<string, string> settings)
+    {
+        var builder = new ConfigurationBuilder();
+        if (options.Services?.GetService<IConfiguration>() is { } host)
+        {
+            builder.AddConfiguration(host.GetSection(ConfigurationPath.Combine(options.ConfigurationSection, work)));
+        }
+
+        builder.AddInMemoryCollection(settings.Select(static setting => KeyValuePair.Create(setting.Key, (string?)setting.Value)));
+        return (ConfigurationRoot)builder.Build();
     }
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
 using System.Security.Cryptography;
 using System.Text;
-using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
 using Swarm.Networking.Gossip;
+using Swarm.Networking.Gossip.Wire;
 
 namespace Swarm.Networking.Agent.Gossip;
 
@@ -148,8 +149,14 @@ internal static class DockerTables
         };
     }
 
-    private static ServiceEndpointPort ToPort(PublishedServicePort port) =>
-        new(port.Port.Name, (int)port.Port.Protocol, (ushort)port.Port.TargetPort, (ushort)port.Port.PublishedPort);
+    // Docker Engines use the same numbers for protocols as the managers.
+    private static PortValue ToPort(PublishedServicePort port) => new()
+    {
+        Name = port.Port.Name,
+        Protocol = (int)port.Port.Protocol,
+        TargetPort = (ushort)port.Port.TargetPort,
+        PublishedPort = (ushort)port.Port.PublishedPort,
+    };
 
     private static void AddPeer(List<GossipEntry> entries, string networkId, string key, string address, IPAddress host)
     {
@@ -163,4 +170,16 @@ internal static class DockerTables
     // Docker Engines use 64 hexadecimal digits.
     private static string CreateKey(string member, string networkId, string id) =>
         Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{member}/{networkId}/{id}")));
+}
+
+/// <summary>Parses addresses with a prefix length, for example <c>10.0.1.4/24</c>.</summary>
+internal static class IPNetworkAddress
+{
+    public static bool TryParse(string text, [NotNullWhen(true)] out IPAddress? address, out int prefixLength)
+    {
+        (address, prefixLength) = (null, 0);
+        string[] parts = text.Split('/');
+        return parts.Length == 2 && IPAddress.TryParse(parts[0], out address)
+            && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out prefixLength);
+    }
 }

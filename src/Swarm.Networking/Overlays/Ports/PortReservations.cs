@@ -1,0 +1,160 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using Swarm.Networking.Ipvs;
+
+namespace Swarm.Networking.Overlays;
+
+/// <summary>
+/// Reserves the published ports of the host. So other programs cannot use them, and conflicts with other programs are reported. The sockets
+/// transport nothing: see <see cref="PublishedPortForwarding"/>. The listeners for TCP use only IPv4. If a network has no IPv6, an IPv6
+/// connection is refused, and the client tries IPv4 next. Not thread-safe.
+/// </summary>
+internal sealed class PortReservations(NetworkNamespace host) : IDisposable
+{
+    private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
+    private readonly Dictionary<Listener, Socket> _reserved = [];
+
+    /// <summary>The ports that the last call of <see cref="Reserve"/> could not reserve. Any thread can read this property.</summary>
+    public IReadOnlyList<UnpublishedPort> Unpublished { get; private set; } = [];
+
+    /// <summary>Reserves the ports in the desired state, and releases all others.</summary>
+    /// <returns>The desired state without the ports that could not be reserved.</returns>
+    public HostNetworks Reserve(HostNetworks desired, ICollection<Exception> failures)
+    {
+        HashSet<Listener> needed = [.. desired.Networks.SelectMany(static n => n.Ports).Select(static p => new Listener(p.Protocol, p.Port, p.HostAddress))];
+        var unpublished = new List<UnpublishedPort>();
+
+        // The tunnels need their port. Without it, the tasks of this host would lose their connections to all other hosts.
+        var tunnels = new Listener(IpvsProtocol.Udp, desired.TunnelPort, null);
+        if (needed.RemoveWhere(l => l with { Address = null } == tunnels) > 0)
+        {
+            unpublished.Add(Fail(tunnels, "the traffic between tasks uses it. Publish another port", null, failures));
+        }
+
+        foreach (Listener gone in _reserved.Keys.Except(needed).ToArray())
+        {
+            _reserved.Remove(gone, out Socket? socket);
+            socket!.Dispose();
+        }
+
+        foreach (Listener listener in needed)
+        {
+            if (!_reserved.ContainsKey(listener) && Open(listener, failures) is { } problem)
+            {
+                unpublished.Add(problem);
+            }
+        }
+
+        Unpublished = unpublished;
+        HashSet<(IpvsProtocol, ushort)> taken = [.. unpublished.Where(static p => p.Reason.Length > 0).Select(static p => (p.Protocol, p.Port))];
+        return taken.Count == 0 ? desired : desired with
+        {
+            Networks = [.. desired.Networks.Select(n => n with { Ports = [.. n.Ports.Where(p => !taken.Contains((p.Protocol, p.Port)))] })],
+        };
+    }
+
+    public void Dispose()
+    {
+        foreach (Socket socket in _reserved.Values)
+        {
+            socket.Dispose();
+        }
+    }
+
+    /// <summary>Resets all connections, so that clients do not wait for a response. Continues until the port is released.</summary>
+    /// <param name="accept">Accepts the next connection.</param>
+    internal static async Task ResetConnectionsAsync(Func<Task<Socket>> accept)
+    {
+        while (true)
+        {
+            try
+            {
+                using Socket client = await accept();
+                client.LingerState = new LingerOption(true, 0);
+            }
+            catch (ObjectDisposedException)
+            {
+                return;
+            }
+            catch (SocketException)
+            {
+                // For example, this process has too many open files. The listener still works.
+                await Task.Delay(AcceptRetryDelay, TimeProvider.System);
+            }
+        }
+    }
+
+    // Returns null if the port works.
+    private UnpublishedPort? Open(Listener listener, ICollection<Exception> failures)
+    {
+        try
+        {
+            Socket socket = host.Run(() => Bind(listener.Protocol, listener.Port, listener.Address));
+            _reserved.Add(listener, socket);
+            if (listener.Protocol == IpvsProtocol.Tcp)
+            {
+                _ = ResetConnectionsAsync(() => socket.AcceptAsync());
+            }
+
+            return null;
+        }
+        catch (SocketException e)
+        {
+            return e.SocketErrorCode switch
+            {
+                // This host does not support the protocol, so other programs cannot use the port either.
+                SocketError.ProtocolNotSupported or SocketError.SocketNotSupported => null,
+
+                // This host does not have the address now. The next call tries again.
+                SocketError.AddressNotAvailable when listener.Address is not null => new UnpublishedPort(listener.Protocol, listener.Port, ""),
+                SocketError.AddressAlreadyInUse => Fail(listener, "another program uses it. Stop that program, or publish another port", e, failures),
+                _ => Fail(listener, e.Message, e, failures),
+            };
+        }
+    }
+
+    private static UnpublishedPort Fail(Listener listener, string reason, Exception? cause, ICollection<Exception> failures)
+    {
+        failures.Add(new IOException(
+            $"Port {listener.Port}/{listener.Protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause));
+        return new UnpublishedPort(listener.Protocol, listener.Port, reason);
+    }
+
+    private static Socket Bind(IpvsProtocol protocol, ushort port, IPAddress? address)
+    {
+        // Several programs can bind the same TCP port until one of them listens. A listener on all IPv4 addresses prevents others from
+        // listening on all IPv4 or IPv6 addresses.
+        Socket socket = protocol switch
+        {
+            IpvsProtocol.Udp => new Socket(address?.AddressFamily ?? Family, SocketType.Dgram, ProtocolType.Udp),
+            IpvsProtocol.Tcp => new Socket(address?.AddressFamily ?? AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp),
+            _ => new Socket(address?.AddressFamily ?? AddressFamily.InterNetwork, SocketType.Stream, (ProtocolType)132),
+        };
+        try
+        {
+            bool isIPv6 = socket.AddressFamily == AddressFamily.InterNetworkV6;
+            if (isIPv6 && address is null)
+            {
+                socket.DualMode = true;
+            }
+
+            socket.Bind(new IPEndPoint(address ?? (isIPv6 ? IPAddress.IPv6Any : IPAddress.Any), port));
+            if (protocol == IpvsProtocol.Tcp)
+            {
+                socket.Listen();
+            }
+
+            return socket;
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private static AddressFamily Family => Socket.OSSupportsIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
+
+    private readonly record struct Listener(IpvsProtocol Protocol, ushort Port, IPAddress? Address);
+}
