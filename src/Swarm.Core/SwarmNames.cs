@@ -2,7 +2,7 @@
 namespace Swarm.Core;
 
 /// <summary>The rules for the names of objects.</summary>
-public static class SwarmNames
+internal static class SwarmNames
 {
     /// <summary>The maximum length of a service or network name, in characters.</summary>
     public const int MaxServiceName = 63;

@@ -19,45 +19,45 @@ public sealed record SwarmNodeStatus(
     SwarmNodePhase Phase, string NodeId, string ClusterId, NodeRole Role, string SessionManager, bool HasManager, bool HasLeader, string Problem)
 {
     /// <summary>Gets the relation between the node and its cluster.</summary>
-    public SwarmNodeState State { get; init; }
+    public SwarmNodeState State { get; internal init; }
 
     /// <summary>Gets the reason why the node is <see cref="SwarmNodeState.Locked"/> or <see cref="SwarmNodeState.Failed"/>, in one line.
     /// Otherwise empty.</summary>
-    public string StateReason { get; init; } = "";
+    public string StateReason { get; internal init; } = "";
 
     /// <summary>
     /// Gets the time until the certificate of the node expires. Negative after it expired. Null if there is no certificate yet.
     /// </summary>
-    public TimeSpan? CertificateRemaining { get; init; }
+    public TimeSpan? CertificateRemaining { get; internal init; }
 
     /// <summary>Gets the complete validity period of the certificate. Zero if there is no certificate yet.</summary>
-    public TimeSpan CertificateLifetime { get; init; }
+    public TimeSpan CertificateLifetime { get; internal init; }
 
     /// <summary>Gets the reason why the last renewal of the certificate failed, in one line. Empty if it succeeded.</summary>
-    public string CertificateProblem { get; init; } = "";
+    public string CertificateProblem { get; internal init; } = "";
 
     /// <summary>
     /// Gets the reason why the manager part is not running although the node must be a manager, in one line. Empty if it is running or not
     /// needed.
     /// </summary>
-    public string ManagerProblem { get; init; } = "";
+    public string ManagerProblem { get; internal init; } = "";
 
     /// <summary>
     /// Gets the reason why the node cannot run new tasks, in one line, for example because its disk is full. Empty if there is no problem.
     /// <see cref="Executors"/> has the problems of executors.
     /// </summary>
-    public string AgentProblem { get; init; } = "";
+    public string AgentProblem { get; internal init; } = "";
 
     /// <summary>
     /// Gets the addresses of all managers as HOST:PORT, by the ids of their nodes. Empty until a manager has reported them.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Managers { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+    public IReadOnlyDictionary<string, string> Managers { get; internal init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>
     /// Gets the executors by name, each with a problem. An executor has a problem if it could not describe what it can run, for example
     /// because its engine does not respond. The problem is empty if the executor works.
     /// </summary>
-    public IReadOnlyDictionary<string, string> Executors { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
+    public IReadOnlyDictionary<string, string> Executors { get; internal init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>
     /// Gets whether the node is ready to run tasks and to accept requests. A ready node is running and has a session. On a manager, the

@@ -146,7 +146,7 @@ public sealed class SwarmManager : IAsyncDisposable
     public StoreWriter Writer { get; }
 
     /// <summary>Adds and removes managers while this manager is the leader.</summary>
-    public IManagerMembership Membership => _group.Membership;
+    internal IManagerMembership Membership => _group.Membership;
 
     /// <summary>The managers of the cluster and their status. With a log in memory, the list contains only this manager.</summary>
     public ManagerStatusList ManagerStatuses { get; } = new();
@@ -158,10 +158,10 @@ public sealed class SwarmManager : IAsyncDisposable
     public DateTimeOffset? NoLeaderSince => _group.NoLeaderSince;
 
     /// <summary>Numbers about the nodes that this manager serves.</summary>
-    public DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;
+    internal DispatcherStatistics DispatcherStatistics => _dispatcher.Statistics;
 
     /// <summary>Numbers about the streams on which nodes receive the content of their networks.</summary>
-    public NetworkStreamStatistics NetworkStreamStatistics => _networks.Statistics;
+    internal NetworkStreamStatistics NetworkStreamStatistics => _networks.Statistics;
 
     /// <summary>The gRPC services for other nodes. Each method checks the role of its caller.</summary>
     public IReadOnlyList<ServerServiceDefinition> RemoteServices { get; }

@@ -10,7 +10,7 @@ namespace Swarm.Runtime.Docker;
 /// Opens connections to a Docker Engine, for programs that use its API directly. The address and the certificates have the same meaning as
 /// for <see cref="DockerExecutor"/>. Thread-safe.
 /// </summary>
-public sealed class DockerEngineConnector
+internal sealed class DockerEngineConnector
 {
     private readonly EngineAddress _address;
 

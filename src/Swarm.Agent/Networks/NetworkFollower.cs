@@ -18,7 +18,7 @@ namespace Swarm.Networking.Agent;
 /// The delay before the stream is opened again. Must be greater than zero. It doubles with each failure, up to 16 times this value.
 /// </param>
 /// <param name="logger">Receives errors. Default: no logs.</param>
-public sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryDelay, ILogger? logger = null)
+internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryDelay, ILogger? logger = null)
 {
     // Each report contains all tasks that stop. So if many tasks stop at the same time, they must share a few reports.
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMilliseconds(50);

@@ -25,7 +25,7 @@ namespace Swarm.Networking.Agent;
 /// networks, all other tasks still run. The node then does not report the driver <c>overlay</c>, so it gets no tasks that need it.</para>
 /// <para>Tasks keep their connections when the program stops. The next object with the same options continues with them.</para>
 /// </remarks>
-public sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
+internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
 {
     private readonly ILogger _logger;
     private readonly HostSupport _support;

@@ -6,4 +6,4 @@ namespace Swarm.Client;
 /// <param name="Digest">The digest, which identifies the exact content of the image: <c>sha256:…</c>.</param>
 /// <param name="Size">The size of the manifest in bytes, without the layers of the image.</param>
 /// <param name="Platforms">The platforms of the image. Empty if they are not known.</param>
-public sealed record ImageManifest(string MediaType, string Digest, long Size, IReadOnlyList<ImagePlatform> Platforms);
+internal sealed record ImageManifest(string MediaType, string Digest, long Size, IReadOnlyList<ImagePlatform> Platforms);

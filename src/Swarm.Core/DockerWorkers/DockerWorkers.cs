@@ -9,7 +9,7 @@ namespace Swarm.Core;
 /// Recognizes Docker Engines that are workers themselves (swarm mode). They do not receive the content of networks from managers: they send
 /// it to each other with a gossip protocol. Nodes of this project can take part in this protocol. Thread-safe.
 /// </summary>
-public static class DockerWorkers
+internal static class DockerWorkers
 {
     /// <summary>The TCP and UDP port of the gossip protocol. Docker Engines cannot use another port.</summary>
     public const ushort GossipPort = 7946;

@@ -4,7 +4,7 @@ using System.Buffers.Binary;
 namespace Swarm.Core;
 
 /// <summary>Writes numbers in base 36, with the digits 0–9 and a–z.</summary>
-public static class Base36
+internal static class Base36
 {
     private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
 

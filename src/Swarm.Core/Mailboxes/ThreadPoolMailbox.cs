@@ -5,7 +5,7 @@ using System.Collections.Concurrent;
 namespace Swarm.Core;
 
 /// <summary>A mailbox that uses a thread of the thread pool only while it has work.</summary>
-public sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
+internal sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
 {
     // After this number of work items, a busy mailbox releases its thread, so that other mailboxes can run.
     private const int MaxItemsPerRun = 256;

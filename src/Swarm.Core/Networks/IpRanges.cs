@@ -4,7 +4,7 @@ using System.Net;
 namespace Swarm.Core;
 
 /// <summary>Compares ranges of IP addresses. Thread-safe.</summary>
-public static class IpRanges
+internal static class IpRanges
 {
     /// <summary>Gets whether two ranges have common addresses.</summary>
     /// <param name="first">A range.</param>

@@ -10,7 +10,7 @@ namespace Swarm.Core;
 /// The checked item, without spaces: a name such as <c>web.front</c>, an IP address, an address with a port such as <c>10.0.1.2:80</c>, a
 /// port, or <c>networks</c> for the node.
 /// </param>
-public sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
+internal sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
 {
     /// <summary>Parses the text of a check.</summary>
     /// <param name="text">The result of <see cref="ToString"/>, for example <c>name web.front</c>.</param>

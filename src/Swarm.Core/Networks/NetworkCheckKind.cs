@@ -2,7 +2,7 @@
 namespace Swarm.Core;
 
 /// <summary>The kinds of checks that a node can run in its networks.</summary>
-public enum NetworkCheckKind
+internal enum NetworkCheckKind
 {
     /// <summary>Looks up a name, as a task does. The value of the result is the list of addresses, separated by commas.</summary>
     Name,

@@ -8,7 +8,7 @@ namespace Swarm.Core;
 /// <param name="Check">The check.</param>
 /// <param name="Value">The value, without spaces. <see cref="NetworkCheckKind"/> describes it. Empty if there is none.</param>
 /// <param name="Error">The reason why the check failed, in one line. Empty if it succeeded.</param>
-public sealed record NetworkCheckResult(NetworkCheck Check, string Value, string Error)
+internal sealed record NetworkCheckResult(NetworkCheck Check, string Value, string Error)
 {
     private const string NoValue = "-";
 

@@ -8,7 +8,7 @@ namespace Swarm.Core;
 /// Reads and creates the list of network drivers that each node reports. A node can run the tasks of a network only if it lists the driver
 /// of the network. Thread-safe.
 /// </summary>
-public static class NetworkDrivers
+internal static class NetworkDrivers
 {
     /// <summary>The type of the plugins with which nodes list their network drivers. Docker Engines use the same type.</summary>
     public const string PluginType = "Network";

@@ -7,7 +7,7 @@ namespace Swarm.Core;
 /// The purposes of the network keys of a cluster: the values of <see cref="EncryptionKey.Subsystem"/>. SwarmKit and Docker Engines use the
 /// same names.
 /// </summary>
-public static class NetworkKeySubsystems
+internal static class NetworkKeySubsystems
 {
     /// <summary>The keys for the gossip protocol between nodes.</summary>
     public const string Gossip = "networking:gossip";

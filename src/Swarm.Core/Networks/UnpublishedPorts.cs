@@ -13,7 +13,7 @@ namespace Swarm.Core;
 /// The description of the node has an engine label for each such port, because all managers keep these labels. The node removes the label
 /// when the port works.
 /// </remarks>
-public static class UnpublishedPorts
+internal static class UnpublishedPorts
 {
     /// <summary>The first part of the labels. The published port and the protocol follow, for example <c>8080-tcp</c>.</summary>
     public const string LabelPrefix = "swarm.ext.v1.unpublished.";

@@ -9,7 +9,7 @@ namespace Swarm.Core;
 /// The node has the state DISCONNECTED and a special status message. So it gets no new tasks. The API has no other field that all readers
 /// of the state keep.
 /// </remarks>
-public static class NodeShutdown
+internal static class NodeShutdown
 {
     /// <summary>The manager feature that accepts shutdown announcements (<c>swarm.ext.v1.Departure</c>).</summary>
     public const string Feature = "departure";

@@ -7,7 +7,7 @@ namespace Swarm.Core;
 /// <param name="Key">The key, as written by the user.</param>
 /// <param name="IsEqual">True for <c>==</c>. False for <c>!=</c>.</param>
 /// <param name="Value">The value, as written by the user.</param>
-public sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
+internal sealed record PlacementConstraint(string Key, bool IsEqual, string Value)
 {
     private const string ValuePunctuation = ":-_.*()?+[]\\^$|/";
 

@@ -8,7 +8,7 @@ namespace Swarm.Core;
 /// Marks a task that continues to run until the node of its replacement has pulled the new image. Managers that do not know the label keep
 /// it, and stop the task without this delay.
 /// </summary>
-public static class TaskReplacement
+internal static class TaskReplacement
 {
     /// <summary>The name of the label. Its value is empty.</summary>
     public const string Label = "swarm.ext.v1.until-replacement-ready";

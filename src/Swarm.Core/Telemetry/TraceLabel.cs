@@ -12,7 +12,7 @@ namespace Swarm.Core;
 /// The value is a context in the format of W3C (<c>traceparent</c>), a space, and the time of the call in seconds since 1970. SwarmKit has
 /// no field for this. Its managers copy labels, too.
 /// </remarks>
-public static class TraceLabel
+internal static class TraceLabel
 {
     /// <summary>The name of the label.</summary>
     public const string Name = "swarm.ext.v1.trace";

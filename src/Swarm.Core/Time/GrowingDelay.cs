@@ -12,7 +12,7 @@ namespace Swarm.Core;
 /// <param name="time">Measures the duration of the attempts.</param>
 /// <param name="first">The delay after the first failure. Must be greater than zero.</param>
 /// <param name="max">The longest delay.</param>
-public sealed class GrowingDelay(TimeProvider time, TimeSpan first, TimeSpan max)
+internal sealed class GrowingDelay(TimeProvider time, TimeSpan first, TimeSpan max)
 {
     private TimeSpan _last;
     private long _failed = time.GetTimestamp();

@@ -6,7 +6,7 @@ namespace Swarm.Core;
 /// mailbox.
 /// </summary>
 /// <param name="time">The system time, which can change, and a monotonic counter.</param>
-public sealed class MonotonicClock(TimeProvider time)
+internal sealed class MonotonicClock(TimeProvider time)
 {
     // After the system time was set back, stamps advance at this fraction of the normal speed until both times are equal.
     private const double CatchUpSpeed = 0.9;

@@ -9,7 +9,7 @@ namespace Swarm.Core;
 /// Keeps the form of a stored spec where a new spec means the same. Otherwise tasks would be replaced without a reason: programs write the
 /// same mounts, ports and times in different ways, and <c>docker service update</c> sorts them. Pure functions.
 /// </summary>
-public static class SpecForm
+internal static class SpecForm
 {
     /// <summary>Gives the parts of a spec that have the same meaning the same form as in the stored spec.</summary>
     /// <param name="spec">The new spec of a service. It changes.</param>

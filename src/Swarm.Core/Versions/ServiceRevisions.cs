@@ -11,7 +11,7 @@ namespace Swarm.Core;
 /// Managers store the revisions as resources when a service changes. A service object itself contains only the current and the previous
 /// spec. So these two are part of the history, too, if no resource has them, for example because a SwarmKit manager changed the service.
 /// </remarks>
-public static class ServiceRevisions
+internal static class ServiceRevisions
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.service-revision";

@@ -8,7 +8,7 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 namespace Swarm.Core;
 
 /// <summary>Converts messages of the cluster to messages of the Container Storage Interface (CSI), and back. Thread-safe.</summary>
-public static class CsiMessages
+internal static class CsiMessages
 {
     /// <summary>Converts an access mode.</summary>
     /// <param name="access">The access mode of the volume, or null.</param>

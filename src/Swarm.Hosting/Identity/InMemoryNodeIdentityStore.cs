@@ -6,7 +6,7 @@ namespace Swarm.Hosting;
 /// <summary>
 /// Stores the identity of a node in memory, for tests and simulations. To simulate a restart, use the same instance for the new node.
 /// </summary>
-public sealed class InMemoryNodeIdentityStore : INodeIdentityStore
+internal sealed class InMemoryNodeIdentityStore : INodeIdentityStore
 {
     private NodeCredentials? _credentials;
     private CertificateKeyPair? _root;

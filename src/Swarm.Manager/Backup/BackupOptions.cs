@@ -4,7 +4,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Limits for backup and restore.</summary>
-public sealed class BackupOptions
+internal sealed class BackupOptions
 {
     /// <summary>The approximate maximum size of one part of a backup in bytes. A larger object gets its own part.</summary>
     /// <value>From 1 KiB to 2 MiB. Default: 256 KiB.</value>

@@ -18,7 +18,7 @@ namespace Swarm.Manager;
 /// services, networks, secrets with their data, configs, volumes, extensions and resources. It also lists the nodes. It contains no keys,
 /// tokens, certificates or tasks. Backups can be created while the cluster runs, and restored into a new cluster. Thread-safe.
 /// </summary>
-public sealed class BackupService : Api.Ext.Backup.BackupBase
+internal sealed class BackupService : Api.Ext.Backup.BackupBase
 {
     /// <summary>The name of this feature in <c>Peer.Capabilities</c>.</summary>
     public const string Feature = "backup";

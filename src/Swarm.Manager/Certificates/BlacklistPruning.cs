@@ -12,7 +12,7 @@ namespace Swarm.Orchestration;
 /// The clocks of nodes can differ, so a certificate stays on the list for some time after it expired. An entry without an expiry time is
 /// kept.
 /// </remarks>
-public sealed class BlacklistPruning : IController
+internal sealed class BlacklistPruning : IController
 {
     /// <summary>The time from the expiry of a certificate to its removal from the list: 7 days.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromDays(7);

@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// Thread-safe.
 /// </summary>
 /// <param name="writer">The writer of the store.</param>
-public sealed class CaService(StoreWriter writer) : CA.CABase
+internal sealed class CaService(StoreWriter writer) : CA.CABase
 {
     /// <inheritdoc/>
     public override Task<GetRootCACertificateResponse> GetRootCACertificate(

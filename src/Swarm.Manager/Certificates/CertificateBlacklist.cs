@@ -14,7 +14,7 @@ namespace Swarm.Orchestration;
 /// expire later, if the validity period of the cluster was longer at that time. So <see cref="ChangeSpec"/> stores when the last
 /// certificate with a longer validity expires. It is an entry of the blacklist with the key <see cref="EarlierValidityKey"/>.
 /// </remarks>
-public static class CertificateBlacklist
+internal static class CertificateBlacklist
 {
     /// <summary>
     /// The key of the entry that does not block a certificate. Its expiry time is the end of all certificates that were issued before the

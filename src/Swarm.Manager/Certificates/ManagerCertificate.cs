@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// Issues a certificate to a manager with the cluster state in its own log. A cluster needs this if all its managers were off until their
 /// certificates expired. Thread-safe.
 /// </summary>
-public static class ManagerCertificate
+internal static class ManagerCertificate
 {
     /// <summary>Issues a certificate to a manager. Only the process of this manager may call this method.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>

@@ -16,7 +16,7 @@ namespace Swarm.Manager;
 /// The gRPC service that issues node certificates. A new node authenticates with a join token, a member with its current certificate.
 /// Requests are stored in the replicated state, and the current leader signs them. Thread-safe.
 /// </summary>
-public sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStartable
+internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStartable
 {
     private readonly StoreWriter _writer;
     private readonly CaOptions _options;

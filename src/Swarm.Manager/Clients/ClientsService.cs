@@ -19,7 +19,7 @@ namespace Swarm.Manager;
 /// The gRPC service that creates, lists and revokes clients. A client is a program that may call the control API but is not a node. Only
 /// managers may call this service. Thread-safe.
 /// </summary>
-public sealed class ClientsService : Api.Ext.Clients.ClientsBase
+internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
 {
     /// <summary>The name of this feature in <c>Peer.Capabilities</c>.</summary>
     public const string Feature = "clients";

@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// A Raft work queue that runs in a mailbox. Simulations and tests use it to control the order of the work. Thread-safe.
 /// </summary>
 /// <param name="mailbox">The mailbox. Only this work queue may use it.</param>
-public sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
+internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private bool _isClosed;

@@ -17,7 +17,7 @@ namespace Swarm.Manager;
 /// The replicated log of a manager: its Raft node, the connections to other members, and the member table. Pass it to a
 /// <see cref="SwarmManager"/>, which starts it. Dispose it after that manager. Thread-safe.
 /// </summary>
-public sealed class ManagerConsensus : ClusterLog
+internal sealed class ManagerConsensus : ClusterLog
 {
     private readonly Mailbox _mailbox;
     private readonly ILogger _logger;

@@ -16,7 +16,7 @@ namespace Swarm.Manager;
 /// applied. Entries and snapshots use SwarmKit's formats (<c>InternalRaftRequest</c> and <c>Snapshot</c>), so SwarmKit managers can be
 /// members. Thread-safe.
 /// </summary>
-public sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
+internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 {
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;

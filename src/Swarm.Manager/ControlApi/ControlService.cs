@@ -21,7 +21,7 @@ namespace Swarm.Manager;
 /// acknowledged writes of all managers. <c>AuthorizationInterceptor</c> checks the caller before this service. Methods throw
 /// <see cref="Swarm.Core.SwarmException"/>, which the server converts to a gRPC status. Thread-safe.
 /// </summary>
-public sealed class ControlService : Control.ControlBase
+internal sealed class ControlService : Control.ControlBase
 {
     private readonly StoreWriter _writer;
     private readonly ICertificateIssuer _issuer;

@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>Limits of the control API.</summary>
-public sealed class ControlServiceOptions
+internal sealed class ControlServiceOptions
 {
     /// <summary>
     /// The maximum size of a response to a List call, in bytes. A larger response fails with

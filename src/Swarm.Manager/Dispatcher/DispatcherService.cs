@@ -18,7 +18,7 @@ namespace Swarm.Manager;
 /// The gRPC service for nodes: sessions, heartbeats, assignments and status reports. It runs a deterministic state machine in its mailbox.
 /// Thread-safe.
 /// </summary>
-public sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposable, IStartable
+internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDisposable, IStartable
 {
     private readonly DispatcherCore _core;
     private readonly Reactor _reactor;

@@ -6,4 +6,4 @@ namespace Swarm.Manager;
 /// <param name="LostNodes">
 /// How often a node became DOWN since the start of this manager, because its heartbeats were missing. An announced shutdown does not count.
 /// </param>
-public readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes);
+internal readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes);

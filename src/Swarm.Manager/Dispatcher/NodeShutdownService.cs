@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 
 /// <summary>The gRPC service with which nodes announce their shutdown or restart to the dispatcher. Thread-safe.</summary>
 /// <param name="dispatcher">The dispatcher, which knows the sessions of the nodes.</param>
-public sealed class NodeShutdownService(DispatcherService dispatcher) : Departure.DepartureBase
+internal sealed class NodeShutdownService(DispatcherService dispatcher) : Departure.DepartureBase
 {
     /// <inheritdoc/>
     public override Task<AnnounceResponse> Announce(AnnounceRequest request, ServerCallContext context) =>

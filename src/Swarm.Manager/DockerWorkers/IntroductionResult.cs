@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>The decision about a connection to the gossip port of a manager.</summary>
-public enum IntroductionResult
+internal enum IntroductionResult
 {
     /// <summary>Forward the connection, and report its end with <see cref="WorkerIntroduction.Close"/>.</summary>
     Accepted,

@@ -16,7 +16,7 @@ namespace Swarm.Manager;
 /// </remarks>
 /// <param name="options">Settings. They must be valid.</param>
 /// <param name="seed">Seed for the random order of the workers.</param>
-public sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
+internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulong seed)
 {
     /// <summary>The maximum number of other workers for one connection.</summary>
     private const int MaxCandidates = 3;

@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>Finds the current leader, as far as this manager knows it. Thread-safe.</summary>
-public interface ILeaderResolver
+internal interface ILeaderResolver
 {
     /// <summary>Raised after <see cref="Current"/> changed. Runs on any thread. Handlers must return immediately.</summary>
     event EventHandler? Changed;

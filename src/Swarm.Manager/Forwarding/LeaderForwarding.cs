@@ -20,7 +20,7 @@ namespace Swarm.Manager;
 /// If the outcome is unknown, the call fails with <see cref="SwarmErrorCode.OutcomeUnknown"/>. If the leader changes, open streams end with
 /// <see cref="SwarmErrorCode.Unavailable"/>.
 /// </remarks>
-public sealed class LeaderForwarding : IAsyncDisposable
+internal sealed class LeaderForwarding : IAsyncDisposable
 {
     /// <summary>The error message if there is no leader. SwarmKit uses the same text.</summary>
     public const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "

@@ -8,7 +8,7 @@ namespace Swarm.Manager;
 /// <param name="Leader">The leader, if it is another manager. Null if this manager is the leader, or if no leader is known.</param>
 /// <param name="IsCatchingUp">True if this manager was elected but has not applied all earlier entries yet, so that it cannot work as the
 /// leader.</param>
-public readonly record struct LeaderState(ulong LeadingTerm, ManagerPeer? Leader = null, bool IsCatchingUp = false)
+internal readonly record struct LeaderState(ulong LeadingTerm, ManagerPeer? Leader = null, bool IsCatchingUp = false)
 {
     /// <summary>True if this manager is the leader.</summary>
     public bool IsLeading => LeadingTerm != 0;

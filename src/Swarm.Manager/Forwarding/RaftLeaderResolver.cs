@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Finds the leader of the Raft group. Thread-safe.</summary>
-public sealed class RaftLeaderResolver : ILeaderResolver
+internal sealed class RaftLeaderResolver : ILeaderResolver
 {
     private readonly RaftNode _node;
     private readonly RaftMemberTable _members;

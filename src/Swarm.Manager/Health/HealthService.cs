@@ -12,7 +12,7 @@ namespace Swarm.Manager;
 /// SwarmKit's health service. It reports to other managers whether a component of this manager works. The empty name stands for the whole
 /// process. This is not the service <c>grpc.health.v1</c>. Thread-safe.
 /// </summary>
-public sealed class HealthService : Api.Health.HealthBase
+internal sealed class HealthService : Api.Health.HealthBase
 {
     /// <summary>
     /// The name of the Raft component. It is serving while the Raft node runs, even without a leader. Members request and grant votes only

@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// </summary>
 /// <param name="version">The version of the program.</param>
 /// <param name="features">The names of the features, in any order.</param>
-public sealed class PeerService(string version, IReadOnlyList<string> features) : Api.Ext.Peer.PeerBase
+internal sealed class PeerService(string version, IReadOnlyList<string> features) : Api.Ext.Peer.PeerBase
 {
     /// <summary>Gets the id of this manager's node. Default: empty, which means that the service does not report it.</summary>
     internal string NodeId { get; init; } = "";

@@ -9,7 +9,7 @@ namespace Swarm.Manager;
 /// Reads and writes the unlock key in the cluster object. Like SwarmKit, the cluster stores it as the key of the subsystem
 /// <c>swarm-manager</c>.
 /// </summary>
-public static class ClusterKeys
+internal static class ClusterKeys
 {
     /// <summary>The subsystem name of the unlock key.</summary>
     public const string ManagerSubsystem = "swarm-manager";

@@ -5,4 +5,4 @@ namespace Swarm.Manager;
 /// <param name="WasLocked">True if the manager was locked before the change.</param>
 /// <param name="IsLocked">True if the manager is locked now. If it was not locked before, its private keys were stored without encryption.
 /// Then the manager should get a new certificate.</param>
-public readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);
+internal readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);

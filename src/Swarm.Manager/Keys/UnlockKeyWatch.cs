@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// processes committed changes. If a disk operation fails, it logs the error and tries again after the next change of the store. Runs in
 /// its mailbox.
 /// </summary>
-public sealed class UnlockKeyWatch : IAsyncDisposable
+internal sealed class UnlockKeyWatch : IAsyncDisposable
 {
     private readonly ChangeFeed _feed;
     private readonly ManagerKeys _keys;

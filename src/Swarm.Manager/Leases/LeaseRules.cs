@@ -2,7 +2,7 @@
 namespace Swarm.Core;
 
 /// <summary>The duration and the limits of leases (<c>swarm.ext.v1.Leases</c>). All managers and nodes use the same values.</summary>
-public static class LeaseRules
+internal static class LeaseRules
 {
     /// <summary>
     /// The time from a renewal to the end of a lease: 15 s. This value is part of the protocol. With another value, two nodes of different

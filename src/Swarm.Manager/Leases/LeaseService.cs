@@ -24,7 +24,7 @@ namespace Swarm.Manager;
 /// <para>This depends on clocks that run at nearly the same speed, not on their times. A cluster that stores its state only in memory loses
 /// the holders when its manager stops. The growing number of the term protects data in these cases, too.</para>
 /// </remarks>
-public sealed class LeaseService : Api.Ext.Leases.LeasesBase
+internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
 {
     private readonly StoreWriter _writer;
     private readonly Mailbox _mailbox;

@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// The gRPC service that tells nodes which logs to send, and receives these logs. <see cref="LogsService"/> is the service for readers. It
 /// runs a deterministic state machine in its mailbox. Thread-safe.
 /// </summary>
-public sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable, IStartable
+internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposable, IStartable
 {
     private readonly LogBrokerCore _core;
     private readonly Reactor _reactor;

@@ -7,7 +7,7 @@ namespace Swarm.Manager;
 
 /// <summary>The gRPC service that returns the logs of tasks on any node. Thread-safe.</summary>
 /// <param name="broker">Forwards the log lines from the nodes.</param>
-public sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
+internal sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
 {
     /// <inheritdoc/>
     public override Task SubscribeLogs(

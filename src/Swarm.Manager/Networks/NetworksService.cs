@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// The gRPC service that sends each node the content of its networks: tasks, services and other nodes. Docker Engines do not call it. It
 /// runs a deterministic state machine in its mailbox. Thread-safe.
 /// </summary>
-public sealed class NetworksService : IAsyncDisposable, IStartable
+internal sealed class NetworksService : IAsyncDisposable, IStartable
 {
     /// <summary>The name of this feature in the list of a manager's features.</summary>
     public const string Feature = "networks";

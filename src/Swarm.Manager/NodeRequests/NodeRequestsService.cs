@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// <see cref="ExecService"/>, <see cref="UsageService"/> and <see cref="ImagesService"/> are the services for clients. It runs a deterministic
 /// state machine in its mailbox. Thread-safe.
 /// </summary>
-public sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable, IStartable
+internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBase, IAsyncDisposable, IStartable
 {
     private readonly NodeRequestsCore _core;
     private readonly Reactor _reactor;

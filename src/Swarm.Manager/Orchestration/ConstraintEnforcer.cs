@@ -19,7 +19,7 @@ namespace Swarm.Orchestration;
 /// Such a rejection is not a restart attempt. A task stays while its node has not reported what the constraint or the reservation compares.
 /// If a node cannot start a task, for example because its disk is full, the task moves once to another node. Not thread-safe.
 /// </remarks>
-public sealed class ConstraintEnforcer : IController
+internal sealed class ConstraintEnforcer : IController
 {
     /// <summary>The status message of a rejected task.</summary>
     public const string Message = "task rejected by constraint enforcer";

@@ -16,7 +16,7 @@ namespace Swarm.Orchestration;
 /// until the program of this node is updated.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-public sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     /// <inheritdoc/>
     public override string Name => "global";

@@ -2,7 +2,7 @@
 namespace Swarm.Core;
 
 /// <summary>The engine labels with which a node reports the versions of the services that its host program declares.</summary>
-public static class ProgramLabels
+internal static class ProgramLabels
 {
     /// <summary>
     /// The first part of the label. The name of the service follows. The value is the version. A task whose code is part of the host

@@ -11,7 +11,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Orchestration;
 
 /// <summary>Decides whether a service or the run of a job has finished its work. Thread-safe.</summary>
-public static class ServiceCompletion
+internal static class ServiceCompletion
 {
     /// <summary>
     /// Gets whether all tasks of a service have ended, and no new task will start before a user changes the service or the cluster.

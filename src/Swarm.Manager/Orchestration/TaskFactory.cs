@@ -8,7 +8,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Orchestration;
 
 /// <summary>Creates tasks of services. Thread-safe.</summary>
-public static class TaskFactory
+internal static class TaskFactory
 {
     /// <summary>The status message of a new task.</summary>
     public const string CreatedMessage = "created";

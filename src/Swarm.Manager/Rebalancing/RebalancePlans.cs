@@ -17,7 +17,7 @@ namespace Swarm.Orchestration;
 /// Only tasks of replicated services with the strategy <c>spread</c> move. Global services have a task on each node anyway, and the
 /// strategy <c>binpack</c> does not need equal nodes.
 /// </remarks>
-public static class RebalancePlans
+internal static class RebalancePlans
 {
     /// <summary>Creates a plan. Changes nothing.</summary>
     /// <param name="state">The state of the cluster.</param>

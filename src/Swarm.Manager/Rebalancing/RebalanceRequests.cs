@@ -14,7 +14,7 @@ namespace Swarm.Orchestration;
 /// Stores the last request to move tasks, in two resources: one with the moves, and one with their progress. So the next leader continues,
 /// and a small step does not write all moves again. Thread-safe.
 /// </summary>
-public static class RebalanceRequests
+internal static class RebalanceRequests
 {
     /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
     public const string Kind = "swarm.ext.v1.rebalancing";

@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>The gRPC service that plans and starts moves of running tasks to other nodes. Thread-safe.</summary>
-public sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
+internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
 {
     /// <summary>The maximum number of moves in a plan, if the request does not contain one.</summary>
     public const int DefaultMaxMoves = 100;

@@ -9,7 +9,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>Promotes and demotes managers while this manager is the leader. Thread-safe.</summary>
-public sealed class RoleManager : IAsyncDisposable
+internal sealed class RoleManager : IAsyncDisposable
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
     private readonly RoleCore _core = new(RetryDelay);

@@ -15,7 +15,7 @@ namespace Swarm.Orchestration;
 /// A new service has no stored revisions, because it contains its only spec itself. A change stores the old spec, if it is not stored yet,
 /// and the new spec, in the same transaction. <see cref="ServiceRevisions"/> explains the stored form.
 /// </remarks>
-public static class RevisionHistory
+internal static class RevisionHistory
 {
     /// <summary>Gets the complete history of a service.</summary>
     /// <param name="state">The state that contains the service.</param>

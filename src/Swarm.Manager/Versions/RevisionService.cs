@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 /// <summary>
 /// The gRPC service that returns services to earlier specs. The control API lists these specs, as resources. Thread-safe.
 /// </summary>
-public sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
+internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
 {
     private readonly StoreWriter _writer;
     private readonly ManagerStatusList _managers;

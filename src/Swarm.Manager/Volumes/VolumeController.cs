@@ -19,7 +19,7 @@ namespace Swarm.Orchestration;
 /// <c>publish_status</c> of the volume, as in SwarmKit. SwarmKit rejects the tasks of a drained volume. Then the managers do not know when
 /// their work ends, so this controller stops them instead. The orchestrators create the replacements.
 /// </remarks>
-public sealed class VolumeController : IController
+internal sealed class VolumeController : IController
 {
     private readonly WorkQueue<(string VolumeId, string NodeId)> _uses = new();
     private readonly WorkQueue<string> _drained = new();

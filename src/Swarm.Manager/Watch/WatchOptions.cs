@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>Limits for watches.</summary>
-public sealed class WatchOptions
+internal sealed class WatchOptions
 {
     /// <summary>The maximum number of simultaneous watches. More watches are rejected.</summary>
     /// <value>From 1 to 100,000. Default: 1,000.</value>

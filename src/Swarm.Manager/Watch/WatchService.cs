@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// happens if the watcher is too slow, or if a snapshot replaced the log of this manager. A watch can resume from a version on any manager
 /// that still has the changes since that version. Thread-safe.
 /// </summary>
-public sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartable
+internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartable
 {
     private readonly StoreWriter _writer;
     private readonly Mailbox _mailbox;

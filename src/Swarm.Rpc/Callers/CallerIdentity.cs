@@ -8,7 +8,7 @@ namespace Swarm.Rpc;
 /// <param name="RemoteAddress">The address of the caller. Empty if it is unknown or if the caller is local.</param>
 /// <param name="IsLocal">True if the call came from this node.</param>
 /// <param name="ForwardedBy">The id of the manager that forwarded the call. Empty if the call was not forwarded.</param>
-public sealed record CallerIdentity(
+internal sealed record CallerIdentity(
     CallerRole Role, string NodeId = "", string Organization = "", string RemoteAddress = "", bool IsLocal = false, string ForwardedBy = "")
     : ICallerIdentity
 {

@@ -10,7 +10,7 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <param name="Subject">The subject of the original caller's certificate. Null if that caller has no certificate.</param>
 /// <param name="RemoteAddress">The address of the original caller.</param>
-public sealed record ForwardedIdentity(CertificateSubject? Subject, string RemoteAddress)
+internal sealed record ForwardedIdentity(CertificateSubject? Subject, string RemoteAddress)
 {
     private const string Marker = "forwarded_cert";
     private const string Name = "forwarded_cert_cn";

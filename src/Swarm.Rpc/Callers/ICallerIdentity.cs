@@ -6,7 +6,7 @@ namespace Swarm.Rpc;
 /// <summary>
 /// The identity of a caller. If a manager forwarded the call, this is the identity of the original caller, not of the manager. Immutable.
 /// </summary>
-public interface ICallerIdentity
+internal interface ICallerIdentity
 {
     /// <summary>Gets the role.</summary>
     CallerRole Role { get; }

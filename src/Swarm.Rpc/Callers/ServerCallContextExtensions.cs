@@ -4,7 +4,7 @@ using Grpc.Core;
 namespace Swarm.Rpc;
 
 /// <summary>Extension methods that give services the identity of the caller.</summary>
-public static class ServerCallContextExtensions
+internal static class ServerCallContextExtensions
 {
     private static readonly object Key = new();
 

@@ -5,7 +5,7 @@ using Grpc.Core.Interceptors;
 namespace Swarm.Rpc;
 
 /// <summary>Adds interceptors to a service. They work with every transport.</summary>
-public static class ServiceInterception
+internal static class ServiceInterception
 {
     /// <summary>Creates a service definition whose calls pass through interceptors first.</summary>
     /// <param name="service">The service.</param>

@@ -10,7 +10,7 @@ namespace Swarm.Rpc;
 /// Storage plugins that listen on Unix sockets, without TLS. File permissions protect the sockets. Each connection opens at the first call,
 /// and opens again after the plugin was restarted. Thread-safe.
 /// </summary>
-public sealed class VolumePluginSockets : IVolumePlugins, IDisposable
+internal sealed class VolumePluginSockets : IVolumePlugins, IDisposable
 {
     private readonly SortedDictionary<string, GrpcChannel> _channels = new(StringComparer.Ordinal);
 

@@ -5,7 +5,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Runtime;
 
 /// <summary>The networks of a node that cannot connect tasks to networks of the cluster. Thread-safe.</summary>
-public sealed class NoTaskNetworks : ITaskNetworks
+internal sealed class NoTaskNetworks : ITaskNetworks
 {
     private NoTaskNetworks()
     {

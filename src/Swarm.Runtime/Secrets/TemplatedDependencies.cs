@@ -15,7 +15,7 @@ namespace Swarm.Runtime;
 /// <param name="task">The task.</param>
 /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
 /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-public sealed class TemplatedDependencies(ITaskDependencies source, ApiTask task, IEnumerable<string> environment, NodeDescription? node)
+internal sealed class TemplatedDependencies(ITaskDependencies source, ApiTask task, IEnumerable<string> environment, NodeDescription? node)
     : ITaskDependencies
 {
     /// <inheritdoc/>

@@ -10,5 +10,5 @@ namespace Swarm.Runtime;
 /// <param name="Operation">The next operation.</param>
 /// <param name="Delay">The delay before <paramref name="Operation"/>. It is not zero if the operation is repeated after a temporary error
 /// or a cancellation.</param>
-public readonly record struct TaskDecision(
+internal readonly record struct TaskDecision(
     TaskState State, string Message, string Error, TaskOperation Operation, TimeSpan Delay = default);

@@ -2,7 +2,7 @@
 namespace Swarm.Runtime;
 
 /// <summary>The next operation for a task.</summary>
-public enum TaskOperation
+internal enum TaskOperation
 {
     /// <summary>Do nothing until the desired state changes.</summary>
     None,

@@ -7,7 +7,7 @@ namespace Swarm.Runtime;
 /// <param name="Operation">The operation.</param>
 /// <param name="Kind">The kind of result.</param>
 /// <param name="Error">The error text in one line. Empty if there was no error.</param>
-public readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
+internal readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
 {
     /// <summary>Creates the result of a successful operation.</summary>
     /// <param name="operation">The operation.</param>

@@ -2,7 +2,7 @@
 namespace Swarm.Runtime;
 
 /// <summary>The kinds of results of an operation.</summary>
-public enum TaskOutcomeKind
+internal enum TaskOutcomeKind
 {
     /// <summary>The operation succeeded, or was already done before.</summary>
     Succeeded,

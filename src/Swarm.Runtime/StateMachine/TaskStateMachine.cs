@@ -24,7 +24,7 @@ namespace Swarm.Runtime;
 /// <see cref="TaskDecision.Operation"/>. Call <see cref="After"/> with the result. Call <see cref="Next"/> instead if the operation is
 /// <see cref="TaskOperation.Advance"/>. If the desired state changes, cancel the operation in progress and call <see cref="Next"/>.
 /// </remarks>
-public static class TaskStateMachine
+internal static class TaskStateMachine
 {
     /// <summary>The delay before a retry after a temporary error: 1 s.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);

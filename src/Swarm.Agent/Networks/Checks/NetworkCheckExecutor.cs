@@ -10,7 +10,7 @@ namespace Swarm.Networking.Agent.Checks;
 /// Checks the networks of this node for <c>swarmctl network doctor</c>. Its tasks get their network in the same way as all other tasks.
 /// They look up names and connect to other tasks. They write each result to their output and then end. Thread-safe.
 /// </summary>
-public sealed class NetworkCheckExecutor : ExecutorBase
+internal sealed class NetworkCheckExecutor : ExecutorBase
 {
     // Each check writes one line.
     private const int MaxChecks = 10_000;

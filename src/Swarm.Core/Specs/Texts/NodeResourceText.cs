@@ -15,7 +15,7 @@ namespace Swarm.Specs;
 /// are separated by <c>+</c>. The name can also be a device of the Container Device Interface, such as
 /// <c>gpu=nvidia.com/gpu=0</c>, or the UUID of a GPU of NVIDIA.</para>
 /// </remarks>
-public static class NodeResourceText
+internal static class NodeResourceText
 {
     /// <summary>Parses the resources of a node.</summary>
     /// <param name="texts">Texts with one or more resources, separated by commas.</param>

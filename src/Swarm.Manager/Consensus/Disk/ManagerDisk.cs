@@ -5,7 +5,7 @@ using Swarm.Raft.Storage;
 namespace Swarm.Manager;
 
 /// <summary>The open log of one manager, with its initial state and keys. Dispose it after the Raft node that writes to it.</summary>
-public sealed class ManagerDisk : IDisposable
+internal sealed class ManagerDisk : IDisposable
 {
     private readonly MembersFile _file;
 

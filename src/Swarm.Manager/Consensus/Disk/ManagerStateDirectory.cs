@@ -40,7 +40,7 @@ public sealed class ManagerStateDirectory
     public string Path { get; }
 
     /// <summary>The directory of the log, inside the state directory.</summary>
-    public string LogPath { get; }
+    internal string LogPath { get; }
 
     /// <summary>Creates the settings of the log from its directory. Default: <see cref="RaftDiskOptions.Embedded"/>.</summary>
     public Func<string, RaftDiskOptions> LogOptions { get; init; } = RaftDiskOptions.Embedded;
@@ -49,7 +49,7 @@ public sealed class ManagerStateDirectory
     /// True if the directory contains the keys of a manager. Then open the keys before the node's certificate, because the private key may
     /// be encrypted with them. False if the manager has not completed its join, because then the private key is not encrypted yet.
     /// </summary>
-    public bool HasKeys => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) && !_files.Exists(JoiningPath);
+    internal bool HasKeys => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) && !_files.Exists(JoiningPath);
 
     /// <summary>True if the directory contains files of a manager, or of a manager that has not completed its join.</summary>
     public bool HasState => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) || _files.Exists(JoiningPath);
@@ -63,7 +63,7 @@ public sealed class ManagerStateDirectory
     /// </summary>
     /// <param name="joined">The response of the leader.</param>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public void SaveJoinResponse(JoinResponse joined)
+    internal void SaveJoinResponse(JoinResponse joined)
     {
         ArgumentNullException.ThrowIfNull(joined);
         TranslateErrors(() =>
@@ -79,7 +79,7 @@ public sealed class ManagerStateDirectory
     /// <returns>The response. Null if there is none.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the file is damaged.</exception>
-    public JoinResponse? LoadJoinResponse() => TranslateErrors(() =>
+    internal JoinResponse? LoadJoinResponse() => TranslateErrors(() =>
     {
         if (!_files.Exists(JoiningPath))
         {
@@ -108,14 +108,14 @@ public sealed class ManagerStateDirectory
     /// <returns>The keys. Dispose them after the log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the manager is locked and the unlock key is
     /// missing or wrong, or the file is damaged. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public ManagerKeys OpenKeys(UnlockKey? unlockKey) => TranslateErrors(() => ManagerKeys.Open(Path, unlockKey, _files, _random));
+    internal ManagerKeys OpenKeys(UnlockKey? unlockKey) => TranslateErrors(() => ManagerKeys.Open(Path, unlockKey, _files, _random));
 
     /// <summary>Opens the existing log of a manager.</summary>
     /// <param name="keys">The keys of the manager.</param>
     /// <returns>The log. Null if there is no log, or if nothing was ever written to it.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, or the keys cannot decrypt it.
     /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public ManagerDisk? OpenLog(ManagerKeys keys)
+    internal ManagerDisk? OpenLog(ManagerKeys keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
         return TranslateErrors(() =>
@@ -136,7 +136,7 @@ public sealed class ManagerStateDirectory
     /// <returns>The store, with all changes that this manager knows to be committed.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, or the keys cannot decrypt it.
     /// <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public StoreView ReadStore(ManagerKeys keys)
+    internal StoreView ReadStore(ManagerKeys keys)
     {
         ArgumentNullException.ThrowIfNull(keys);
         return TranslateErrors(() =>
@@ -157,7 +157,7 @@ public sealed class ManagerStateDirectory
     /// <returns>The log. Null if there is no log, or if nothing was ever written to it.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the log is damaged, the keys cannot decrypt it, or
     /// the manager is not a member after the last entry. <see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public ManagerDisk? ForceNewCluster(ManagerKeys keys, string address)
+    internal ManagerDisk? ForceNewCluster(ManagerKeys keys, string address)
     {
         ArgumentException.ThrowIfNullOrEmpty(address);
         ManagerDisk? found = OpenLog(keys);
@@ -178,7 +178,7 @@ public sealed class ManagerStateDirectory
     /// <param name="first">The member. Its Raft id must not be 0.</param>
     /// <returns>The log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public ManagerDisk CreateCluster(ManagerKeys keys, string clusterId, RaftMember first)
+    internal ManagerDisk CreateCluster(ManagerKeys keys, string clusterId, RaftMember first)
     {
         ArgumentNullException.ThrowIfNull(keys);
         ArgumentNullException.ThrowIfNull(first);
@@ -201,7 +201,7 @@ public sealed class ManagerStateDirectory
     /// <param name="joined">The response of the leader.</param>
     /// <returns>The log.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public ManagerDisk CreateJoined(ManagerKeys keys, string clusterId, JoinResponse joined)
+    internal ManagerDisk CreateJoined(ManagerKeys keys, string clusterId, JoinResponse joined)
     {
         ArgumentNullException.ThrowIfNull(keys);
         ArgumentNullException.ThrowIfNull(joined);
@@ -220,7 +220,7 @@ public sealed class ManagerStateDirectory
     /// interrupted, the remaining files do not count as a manager, and the node can join again.
     /// </summary>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: a disk operation failed.</exception>
-    public void Remove() => TranslateErrors(() =>
+    internal void Remove() => TranslateErrors(() =>
     {
         if (!HasState && !HasLog())
         {

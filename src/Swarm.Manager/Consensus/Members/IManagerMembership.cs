@@ -6,7 +6,7 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>Adds managers to the cluster and removes them. Works only on the leader. Thread-safe.</summary>
-public interface IManagerMembership
+internal interface IManagerMembership
 {
     /// <summary>
     /// Adds the manager of a node to the Raft group, or changes its address. The manager must respond at the address. A repeated call

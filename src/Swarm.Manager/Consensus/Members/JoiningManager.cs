@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// Joins this node to the managers of a cluster. The leader calls the new manager back before it adds the manager, so the new manager must
 /// already serve <see cref="Services"/>. Thread-safe.
 /// </summary>
-public sealed class JoiningManager : IAsyncDisposable
+internal sealed class JoiningManager : IAsyncDisposable
 {
     private readonly RaftTransport _transport;
     private readonly IRpcConnector _connector;

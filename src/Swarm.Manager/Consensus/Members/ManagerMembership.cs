@@ -21,7 +21,7 @@ namespace Swarm.Manager;
 /// before it is removed. SwarmKit managers do not support learners. If one of the managers is a SwarmKit manager, the new manager can vote
 /// immediately.
 /// </remarks>
-public sealed class ManagerMembership : IManagerMembership
+internal sealed class ManagerMembership : IManagerMembership
 {
     /// <summary>The error message if the last manager would be removed.</summary>
     internal const string LastManager = "the last manager cannot be removed from the cluster";

@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 /// keeps the ids of removed members forever, because these ids must not be used again. The software of each member, and addresses that
 /// members reported while there was no leader, are local data of this manager. Thread-safe.
 /// </summary>
-public sealed class RaftMemberTable : IRaftPeerResolver
+internal sealed class RaftMemberTable : IRaftPeerResolver
 {
     private readonly Lock _gate = new();
     private readonly SortedDictionary<ulong, RaftMember> _members = [];

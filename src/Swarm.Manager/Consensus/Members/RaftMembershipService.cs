@@ -14,7 +14,7 @@ namespace Swarm.Manager;
 /// </summary>
 /// <param name="membership">Makes the membership changes.</param>
 /// <param name="members">The members of the Raft group.</param>
-public sealed class RaftMembershipService(ManagerMembership membership, RaftMemberTable members) : RaftMembership.RaftMembershipBase
+internal sealed class RaftMembershipService(ManagerMembership membership, RaftMemberTable members) : RaftMembership.RaftMembershipBase
 {
     /// <inheritdoc/>
     /// <exception cref="SwarmException">

@@ -2,7 +2,7 @@
 namespace Swarm.Raft.Grpc;
 
 /// <summary>Gives the transport information about the members. Implementations must be thread-safe.</summary>
-public interface IRaftPeerResolver
+internal interface IRaftPeerResolver
 {
     /// <summary>Finds a current member, or a member that was removed recently.</summary>
     /// <param name="id">The id of the member.</param>

@@ -6,4 +6,4 @@ namespace Swarm.Raft.Grpc;
 /// <param name="NodeId">The id of the node, as in its certificate.</param>
 /// <param name="Address">The address of its remote API: HOST:PORT.</param>
 /// <param name="Kind">The software of the member.</param>
-public sealed record RaftPeer(ulong Id, string NodeId, string Address, RaftPeerKind Kind = RaftPeerKind.Unknown);
+internal sealed record RaftPeer(ulong Id, string NodeId, string Address, RaftPeerKind Kind = RaftPeerKind.Unknown);

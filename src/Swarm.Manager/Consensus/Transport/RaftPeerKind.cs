@@ -2,7 +2,7 @@
 namespace Swarm.Raft.Grpc;
 
 /// <summary>The software of a member.</summary>
-public enum RaftPeerKind
+internal enum RaftPeerKind
 {
     /// <summary>Not known yet. The transport asks the member before it sends the first message.</summary>
     Unknown,

@@ -15,7 +15,7 @@ namespace Swarm.Raft.Grpc;
 /// <param name="peers">Finds the members.</param>
 /// <param name="transport">Checks whether a member can be reached.</param>
 /// <param name="node">Gets the local member, which receives the messages; null if there is none.</param>
-public sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transport, Func<RaftNode?> node)
+internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transport, Func<RaftNode?> node)
 {
     /// <summary>Creates the definitions of both services, for a server.</summary>
     /// <returns>New definitions.</returns>

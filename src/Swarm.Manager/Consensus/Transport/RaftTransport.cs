@@ -12,7 +12,7 @@ namespace Swarm.Raft.Grpc;
 /// Sends Raft messages to other managers. Members with this software get long streams. SwarmKit members get a separate call for each
 /// message. A slow or stopped member does not affect the others. All queues have limits. Thread-safe.
 /// </summary>
-public sealed class RaftTransport : IRaftTransport, IAsyncDisposable
+internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
 {
     /// <summary>The name of the feature that shows that a member supports the streams of this transport.</summary>
     public const string LinkFeature = "raft-link";

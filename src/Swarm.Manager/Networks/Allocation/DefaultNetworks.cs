@@ -14,7 +14,7 @@ namespace Swarm.Orchestration;
 /// Users can remove the ingress network, but not the other two. So these two show that the cluster already had an ingress network, and it
 /// is not created again.
 /// </remarks>
-public sealed class DefaultNetworks : IController
+internal sealed class DefaultNetworks : IController
 {
     private bool _mustCheck = true;
 

@@ -10,7 +10,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Orchestration;
 
 /// <summary>Counts the addresses of networks. Thread-safe.</summary>
-public static class NetworkUsage
+internal static class NetworkUsage
 {
     /// <summary>Counts the addresses of a network that are in use.</summary>
     /// <remarks>This method reads all tasks, services and nodes. Use it for single requests of users, and not in controllers.</remarks>

@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Orchestration;
 
 /// <summary>Finds out which service publishes a port. Thread-safe.</summary>
-public static class PortUsers
+internal static class PortUsers
 {
     /// <summary>Finds a service that prevents another service from publishing a port.</summary>
     /// <remarks>

@@ -10,4 +10,4 @@ namespace Swarm.Orchestration;
 /// The number of addresses that the cluster can give automatically. The gateway and reserved addresses are not included. Large ranges report
 /// <see cref="long.MaxValue"/>.
 /// </param>
-public sealed record SubnetUsage(IPNetwork Subnet, long Used, long Total);
+internal sealed record SubnetUsage(IPNetwork Subnet, long Used, long Total);

@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 
 /// <summary>The gRPC service that starts programs in running tasks on any node. Thread-safe.</summary>
 /// <param name="requests">Connects the clients with the nodes.</param>
-public sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
+internal sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
 {
     /// <inheritdoc/>
     public override Task Start(

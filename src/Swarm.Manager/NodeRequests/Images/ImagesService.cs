@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 
 /// <summary>The gRPC service that loads, lists and removes the images of nodes. Thread-safe.</summary>
 /// <param name="requests">Connects the clients with the nodes.</param>
-public sealed class ImagesService(NodeRequestsService requests) : Images.ImagesBase
+internal sealed class ImagesService(NodeRequestsService requests) : Images.ImagesBase
 {
     /// <inheritdoc/>
     public override Task Load(

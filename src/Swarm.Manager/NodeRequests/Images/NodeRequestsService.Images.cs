@@ -9,7 +9,7 @@ using Swarm.Rpc;
 namespace Swarm.Manager;
 
 /// <content>Sends requests for images to several nodes at the same time.</content>
-public sealed partial class NodeRequestsService
+internal sealed partial class NodeRequestsService
 {
     /// <summary>The maximum number of bytes in one message with data of an image.</summary>
     private const int MaxImageDataBytes = 256 * 1024;

@@ -6,7 +6,7 @@ namespace Swarm.Manager;
 
 /// <summary>The gRPC service that returns how much processor time and memory tasks use. Thread-safe.</summary>
 /// <param name="requests">Receives the measurements from the nodes.</param>
-public sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
+internal sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
 {
     /// <inheritdoc/>
     public override Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context) =>

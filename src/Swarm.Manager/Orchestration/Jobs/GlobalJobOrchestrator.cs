@@ -16,7 +16,7 @@ namespace Swarm.Orchestration;
 /// node returns, unless it has completed. A new run stops the tasks of the previous run first.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     /// <inheritdoc/>
     public override string Name => "global-job";

@@ -15,7 +15,7 @@ namespace Swarm.Orchestration;
 /// The time of the last run is stored in the job. So a new leader starts no run twice, and starts a missed run if its deadline has not
 /// passed. If several runs were missed, it starts one run.
 /// </remarks>
-public sealed class JobScheduler : IController
+internal sealed class JobScheduler : IController
 {
     private const string TimerKey = "next";
 

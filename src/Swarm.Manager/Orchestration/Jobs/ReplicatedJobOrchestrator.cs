@@ -17,7 +17,7 @@ namespace Swarm.Orchestration;
 /// tasks of the previous run first.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-public sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     /// <inheritdoc/>
     public override string Name => "replicated-job";

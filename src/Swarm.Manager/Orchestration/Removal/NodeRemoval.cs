@@ -13,7 +13,7 @@ namespace Swarm.Orchestration;
 /// Each task has its own transaction, because the tasks of a node may not fit into one log entry. If the leader changes in between, the
 /// next leader continues. Not thread-safe.
 /// </remarks>
-public sealed class NodeRemoval : IController
+internal sealed class NodeRemoval : IController
 {
     /// <summary>The status message of an orphaned task.</summary>
     public const string OrphanedMessage = "Task belonged to a node that has been deleted";

@@ -5,7 +5,7 @@ namespace Swarm.Orchestration;
 
 /// <summary>Reports the placement plugins of a manager, so that the leader can log a difference between managers. Thread-safe.</summary>
 /// <remarks>The names are an engine label in the description of the manager's node, because all managers keep these labels.</remarks>
-public static class PlacementPluginReport
+internal static class PlacementPluginReport
 {
     /// <summary>The engine label with the names of the plugins, separated by commas. Managers without plugins do not have it.</summary>
     public const string Label = "swarm.ext.v1.placement-plugins";

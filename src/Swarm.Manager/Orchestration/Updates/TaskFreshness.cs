@@ -8,7 +8,7 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Orchestration;
 
 /// <summary>Checks whether tasks match the spec of their service. Thread-safe.</summary>
-public static class TaskFreshness
+internal static class TaskFreshness
 {
     private static readonly EndpointSpec NoEndpoint = new();
     private static readonly Placement NoPlacement = new();

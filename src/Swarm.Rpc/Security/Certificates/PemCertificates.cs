@@ -8,7 +8,7 @@ using Swarm.Core;
 namespace Swarm.Security;
 
 /// <summary>Reads certificates from PEM text.</summary>
-public static class PemCertificates
+internal static class PemCertificates
 {
     private const int MaxCertificates = 16;
 

@@ -4,7 +4,7 @@ using Google.Protobuf;
 namespace Swarm.Security;
 
 /// <summary>The credentials of one side of a connection: of a node or of a client. Immutable.</summary>
-public interface IPeerCredentials
+internal interface IPeerCredentials
 {
     /// <summary>Gets the certificate and its key.</summary>
     CertificateKeyPair Pair { get; }

@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Security;
 
 /// <summary>Calculates when a node renews its certificate. Pure functions.</summary>
-public static class RenewalSchedule
+internal static class RenewalSchedule
 {
     /// <summary>The earliest time for a renewal, as a fraction of the certificate's validity.</summary>
     public const double Earliest = 0.5;

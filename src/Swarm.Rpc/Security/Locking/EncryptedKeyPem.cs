@@ -9,7 +9,7 @@ namespace Swarm.Security;
 /// Reads and writes encrypted private keys as PEM text with the label <c>SWARM SEALED KEY</c>. The label shows people what the file
 /// contains.
 /// </summary>
-public static class EncryptedKeyPem
+internal static class EncryptedKeyPem
 {
     private const string Label = "SWARM SEALED KEY";
     private static readonly byte[] Begin = Encoding.ASCII.GetBytes($"-----BEGIN {Label}-----");
