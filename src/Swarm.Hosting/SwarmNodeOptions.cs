@@ -113,7 +113,7 @@ public sealed class SwarmNodeOptions
 
     /// <summary>
     /// Gets or sets the external authorities that sign the certificates of nodes, if this node creates a cluster. They must have the root
-    /// certificate and the key of the new cluster, or name their own root certificate. <c>ExternalCaText</c> in <c>Swarm.Specs</c> parses
+    /// certificate and the key of the new cluster, or name their own root certificate. <c>Swarm.Specs.ExternalCaText</c> parses
     /// the format of Docker.
     /// </summary>
     /// <value>Default: none. The managers sign the certificates.</value>

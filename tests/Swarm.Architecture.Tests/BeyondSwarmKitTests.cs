@@ -3,10 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that docs/beyond-swarmkit.md lists each label and each kind of resources that SwarmKit does not have.</summary>
+/// <summary>Checks that the README of Swarm.Api lists each label and each kind of resources that SwarmKit does not have.</summary>
 public sealed partial class BeyondSwarmKitTests
 {
-    private const string Page = "docs/beyond-swarmkit.md";
+    private const string Page = "src/Swarm.Api/README.md";
 
     [Fact]
     public void Page_ListsAllNames_AndNoOthers()

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that each log event has its own id, in a block of 100 ids of its package, and that docs/embedding.md lists the
-/// id.</summary>
+/// <summary>Checks that each log event has its own id, in a block of 100 ids of its package, and that the README of the
+/// package lists the id.</summary>
 public sealed partial class EventIdTests
 {
     // Package → the first ids of its blocks.
@@ -56,13 +56,13 @@ public sealed partial class EventIdTests
         select $"{said.Said.EventId} {said.Method.Name}: format the duration, for example with GoDuration.Format");
 
     [Fact]
-    public void Document_NamesEveryEventWithItsId()
-    {
-        string document = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "embedding.md"));
-        Assert.All(
-            Blocks.Keys.SelectMany(Events).Select(e => $"{e.Said.EventId} {e.Said.EventName ?? e.Method.Name}"),
-            e => Assert.Matches($@"\b{Regex.Escape(e)}\b", document));
-    }
+    public void Readmes_NameEveryEventWithItsId() => Assert.Empty(
+        from package in Blocks.Keys
+        let readme = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", package, "README.md"))
+        from e in Events(package)
+        let name = $"{e.Said.EventId} {e.Said.EventName ?? e.Method.Name}"
+        where !Regex.IsMatch(readme, $@"\b{Regex.Escape(name)}\b")
+        select $"{package}: {name}");
 
     private static IEnumerable<(MethodInfo Method, LoggerMessageAttribute Said)> Events(string package) =>
         from type in Assembly.Load(package).GetTypes()

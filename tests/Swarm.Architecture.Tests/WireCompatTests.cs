@@ -10,10 +10,10 @@ using Swarm.Specs;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that the tables in <c>docs/wire-compat.md</c> match the contracts and the responses of a manager.</summary>
+/// <summary>Checks that the tables in the README of Swarm.Api match the contracts and the responses of a manager.</summary>
 public sealed partial class WireCompatTests
 {
-    private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "docs", "wire-compat.md"));
+    private static readonly string Text = File.ReadAllText(Path.Combine(RepositoryRoot.Path, "src", "Swarm.Api", "README.md"));
 
     private static readonly Dictionary<string, (string Who, string Answer, string Sentence)> Table = Read();
 
@@ -72,9 +72,9 @@ public sealed partial class WireCompatTests
         string service = "";
         foreach (string line in Text.Split('\n'))
         {
-            if (line.StartsWith("## ", StringComparison.Ordinal))
+            if (line.StartsWith("### ", StringComparison.Ordinal))
             {
-                service = line[3..].Trim();
+                service = line[4..].Trim();
             }
 
             if (Row().Match(line) is { Success: true } row)

@@ -14,20 +14,20 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
     private Dictionary<string, string> Environment => new() { ["DOCKER_HOST"] = $"unix://{on.Engine.Endpoint.AbsolutePath}" };
 
     [Fact]
-    public async Task SevenSteps_WithContainers_EndWithFiveReplicas_AndNothingRunsOn()
+    public async Task QuickStart_WithContainers_EndsWithFiveReplicas_AndNothingRunsOn()
     {
         using var shell = new DocumentedShell();
-        string[] blocks = DocumentedShell.Blocks("README.md", "Start a cluster in the shell");
-        string steps = DocumentedShell.WithSteps(blocks[0], blocks[1]);
-        Assert.DoesNotContain("--executor", steps, StringComparison.Ordinal);
+        string steps = DocumentedShell.QuickStart()
+            .Replace(" --executor process", "", StringComparison.Ordinal)
+            .Replace("--runtime process sleep infinity", PrivateEngine.Image, StringComparison.Ordinal);
+        Assert.DoesNotContain("process", steps, StringComparison.Ordinal);
 
-        ToolResult done = await shell.RunAsync(WithOwnImage(steps), Environment);
+        ToolResult done = await shell.RunAsync(steps, Environment);
 
         Assert.True(done.ExitCode == 0, done.Output + done.Error);
         Assert.Equal(
-            5, done.Lines.Count(l => l.Contains(" web.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal)));
-        Assert.Contains(
-            done.Lines, l => l.Contains(" web ", StringComparison.Ordinal) && l.TrimEnd().EndsWith("5/5", StringComparison.Ordinal));
+            5, done.Lines.Count(l => l.Contains(" demo.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal)));
+        Assert.Contains("demo: 5/5 running", done.Output, StringComparison.Ordinal);
         Assert.Equal(["bin", "commands.sh"], Directory.GetFileSystemEntries(shell.Directory).Select(Path.GetFileName).Order());
         Assert.Empty(await on.Others.Containers.ListContainersAsync(new ContainersListParameters(), Cancel));
     }
@@ -68,6 +68,19 @@ public sealed class ReadmeStepsTests(ReadmeStepsTests.SharedEngine on) : IClassF
         Assert.Empty(TaskProcess.AllUnder(home));
         Assert.Empty(await on.Others.Containers.ListContainersAsync(new ContainersListParameters(), Cancel));
         Directory.Delete(home, recursive: true);
+    }
+
+    [Fact]
+    public async Task Readme_OfTheExecutor_StartsAndRemovesAContainer()
+    {
+        await DocumentedCode.RunAsync(
+            "src/Swarm.Runtime.Docker/README.md",
+            "controller.StartAsync()",
+            ("new DockerExecutorOptions {", $"new DockerExecutorOptions {{ Endpoint = new Uri(\"{Environment["DOCKER_HOST"]}\"),"),
+            ("nginx:1.29", PrivateEngine.Image));
+
+        IList<ContainerListResponse> all = await on.Others.Containers.ListContainersAsync(new ContainersListParameters { All = true }, Cancel);
+        Assert.DoesNotContain(all, static c => c.Labels.Values.Contains("my-node"));
     }
 
     // The engines of tests contain only one image and cannot reach a registry.

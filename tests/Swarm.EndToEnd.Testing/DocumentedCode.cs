@@ -42,6 +42,10 @@ public static partial class DocumentedCode
     /// <param name="document">The path of the document, relative to the root of the repository.</param>
     public static bool IsIn(string document) => Block().IsMatch(Read(document));
 
+    /// <summary>Gets the first block of C# in a document.</summary>
+    /// <param name="document">The path of the document, relative to the root of the repository.</param>
+    public static string First(string document) => Block().Match(Read(document)).Groups["code"].Value;
+
     /// <summary>Compiles all C# of a document and returns the errors; empty if there are none.</summary>
     /// <param name="document">The path of the document, relative to the root of the repository.</param>
     public static string Problems(string document) => string.Join('\n', Block().Matches(Read(document))

@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>
-/// Runs the examples of docs/client.md and of the READMEs of Swarm.Client and Swarm.Specs, with three nodes. The tasks are processes, not
-/// containers.
-/// </summary>
+/// <summary>Runs the examples of docs/client.md with three nodes. The tasks are processes, not containers.</summary>
 public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) : IClassFixture<ClientDocumentTests.ThreeNodes>
 {
     private const string Document = "docs/client.md";
@@ -61,15 +58,6 @@ public sealed class ClientDocumentTests(ClientDocumentTests.ThreeNodes fixture) 
     [Fact]
     public async Task Error_HasAReason() => Assert.Equal(
         ["'Nginx' is not an image. Write its name in lower case."], Lines(await DocumentedCode.RunAsync(Document, "SpecRules.ImageForm")));
-
-    [Fact]
-    public async Task Readme_OfTheClient_CreatesChangesAndRemovesAService() => Assert.Equal(
-        ["5/5"], Lines(await DocumentedCode.RunAsync("src/Swarm.Client/README.md", "WaitAsync", _socket, (".Image(\"nginx\")", Process))));
-
-    [Fact]
-    public async Task Readme_OfSpecs_BuildsASpecAndParsesPorts() => Assert.Equal(
-        ["web reserves 536870912 bytes", "web 80/Tcp", "dns 53/Udp"],
-        Lines(await DocumentedCode.RunAsync("src/Swarm.Core/Specs/README.md", "PublishOnHost")));
 
     private static string[] Lines(string printed) => printed.Split('\n', StringSplitOptions.RemoveEmptyEntries);
 

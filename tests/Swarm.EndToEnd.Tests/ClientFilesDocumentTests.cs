@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the commands and the program of docs/client-files.md.</summary>
+/// <summary>Runs the commands and the program for client files in docs/client.md.</summary>
 [Collection(OneWorkerCluster.Name)]
 public sealed class ClientFilesDocumentTests(OneWorkerCluster fixture) : IDisposable
 {
-    private const string Document = "docs/client-files.md";
+    private const string Document = "docs/client.md";
 
     private readonly TestCluster _cluster = fixture.Cluster;
     private readonly string _home = Directory.CreateTempSubdirectory("swarm-clients-").FullName;
@@ -19,7 +19,7 @@ public sealed class ClientFilesDocumentTests(OneWorkerCluster fixture) : IDispos
         Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Path.Combine(_home, "alice.swarm")));
 
         // There is no manager behind this socket, so the commands must use the file.
-        ToolResult used = (await RunAsync("Use it on the command line", "/nowhere.sock")).Succeeded();
+        ToolResult used = (await RunAsync("Use a client file", "/nowhere.sock")).Succeeded();
         Assert.Contains(" node-2 ", used.Output, StringComparison.Ordinal);
 
         string printed = await DocumentedCode.RunAsync(Document, "FromFile", ("alice.swarm", Path.Combine(_home, "alice.swarm")));
@@ -32,7 +32,7 @@ public sealed class ClientFilesDocumentTests(OneWorkerCluster fixture) : IDispos
 
         ToolResult ended = (await RunAsync("Expire and revoke clients", _cluster.Socket)).Succeeded();
         Assert.Matches(@"\bci +read-only +.* in 4 weeks\b", ended.Output);
-        ToolResult rejected = await RunAsync("Use it on the command line", "/nowhere.sock");
+        ToolResult rejected = await RunAsync("Use a client file", "/nowhere.sock");
         Assert.Contains("this client was revoked", rejected.Error, StringComparison.Ordinal);
         (await _cluster.CtlAsync("client", "revoke", "ci")).Succeeded();
     }

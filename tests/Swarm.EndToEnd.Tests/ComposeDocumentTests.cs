@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the C# of docs/compose.md and of the README of Swarm.Compose. The tasks are processes, not containers.</summary>
+/// <summary>Runs the C# of docs/compose.md and of the README of Swarm.Client. The tasks are processes, not containers.</summary>
 public sealed class ComposeDocumentTests : IAsyncLifetime
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-compose-").FullName;
@@ -23,7 +23,7 @@ public sealed class ComposeDocumentTests : IAsyncLifetime
         (string, string) socket = ("/var/run/swarmd.sock", _cluster.Socket);
 
         string first = await DocumentedCode.RunAsync(
-            "src/Swarm.Client/Compose/README.md", "GREETING", socket, ("image: nginx:alpine", "x-swarm-process: sleep 100000"));
+            "src/Swarm.Client/README.md", "GREETING", socket, ("image: nginx:alpine", "x-swarm-process: sleep 100000"));
         string second = await DocumentedCode.RunAsync("docs/compose.md", "Prune = true", socket, ("compose.yml", file));
 
         Assert.Equal("shop_web runs", first.Trim());

@@ -22,7 +22,6 @@ public sealed class NodeExampleTests : IDisposable
     [InlineData(Embedding, "ReadMode.Lease", "/var/lib/app/node")]
     [InlineData(Embedding, "class NodeAlert", "/var/lib/app/node")]
     [InlineData("docs/placement.md", "AddPlacementPlugin<CheapNodes>", "/var/lib/app/node")]
-    [InlineData("src/Swarm.Hosting/README.md", "AddSwarmNode(", "/var/lib/my-cluster")]
     public async Task Node_WithItsOwnSettings_IsAManager(string document, string words, string directory)
     {
         string printed = await DocumentedCode.RunAsync(
@@ -56,7 +55,7 @@ public sealed class NodeExampleTests : IDisposable
         await using InProcessCluster cluster = await InProcessCluster.StartAsync(managers: 1, workers: 0);
         ExampleNodes.Client = cluster.Client;
 
-        await DocumentedCode.RunAsync("docs/client-files.md", "WorkerClients.Label", _client);
+        await DocumentedCode.RunAsync("docs/client.md", "WorkerClients.Label", _client);
 
         Assert.Equal("read-only", (await cluster.Client.Clusters.ResolveAsync(SwarmDefaults.ClusterName)).GetWorkerClients());
     }

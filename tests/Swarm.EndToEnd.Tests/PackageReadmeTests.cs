@@ -1,28 +1,140 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.RegularExpressions;
+using Swarm.Client;
+using Swarm.Specs;
+
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples in the READMEs of packages that need no other program. They print nothing, but must not fail.</summary>
-public sealed class PackageReadmeTests : IDisposable
+/// <summary>Runs the first example in the README of each package, and the other examples that need no cluster.</summary>
+public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster shop) : IClassFixture<PackageReadmeTests.ShopCluster>, IDisposable
 {
+    // Package → a pattern for the output of its first example.
+    private static readonly Dictionary<string, string> Outputs = new(StringComparer.Ordinal)
+    {
+        ["Swarm.Agent"] = @"^I am hello\.1\.",
+        ["Swarm.Api"] = "^web: from 3 to 5\nread-only clients may send it: False$",
+        ["Swarm.Client"] = "^5/5$",
+        ["Swarm.Core"] = "^web reserves 536870912 bytes\nweb 80/Tcp\ndns 53/Udp$",
+        ["Swarm.Dashboard"] = "^http://localhost:5000/swarm/.*#.+\nlistens$",
+        ["Swarm.EngineApi"] = "^listens$",
+        ["Swarm.Hosting"] = "^(copy [12] is running\n){2}$",
+        ["Swarm.Manager"] = "^SWMTKN-1-",
+        ["Swarm.Networking"] = @"^lo: MTU \d+\n(.+\n)*IPVS: \w+$",
+        ["Swarm.Raft"] = "^committed: set x 1$",
+        ["Swarm.Raft.Hosting"] = "^result 42, value 42$",
+        ["Swarm.Rpc"] = "^-----BEGIN CERTIFICATE-----",
+        ["Swarm.Runtime"] = "^$",
+        ["Swarm.Scheduler"] = @"^(web\.[12]: node-[12]\n){2}web\.3: no suitable node \(insufficient resources on 2 nodes",
+        ["Swarm.ServiceDiscovery"] = "^service shop\n",
+        ["Swarm.Store"] = @"^password: 1 change in entry \d+$",
+        ["Swarm.Testing"] = @"^(slot \d+ runs on node-\d\n){30}$",
+        ["Swarm.Unix"] = "^$",
+        ["Swarm.Yarp"] = "^listens$",
+    };
+
+    // Swarm.Aspire.Tests runs the example that needs Aspire, and Swarm.Docker.Tests the example that needs an engine.
+    private static readonly string[] NotHere = ["Swarm.Api.Generators", "Swarm.Aspire", "Swarm.Runtime.Docker"];
+
     private readonly string _home = Directory.CreateTempSubdirectory("readme-").FullName;
+
+    public static TheoryData<string> Packages => [.. Directory.EnumerateFiles(Path.Combine(Tool.Root, "src"), "*.csproj", SearchOption.AllDirectories)
+        .Select(static project => Path.GetFileNameWithoutExtension(project)).Except(NotHere).Order(StringComparer.Ordinal)];
 
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
+    [MemberData(nameof(Packages))]
+    public async Task FirstExample_OfAPackage_Runs(string package)
+    {
+        string readme = $"src/{package}/README.md";
+        string example = DocumentedCode.First(readme);
+        (string From, string To)[] replacements = await ReplacementsAsync(example);
+
+        string printed = await DocumentedCode.RunAsync(
+            readme, example, [.. replacements.Where(r => r.From.Length > 0 && example.Contains(r.From, StringComparison.Ordinal))]);
+
+        Assert.Matches(Outputs[package], printed);
+    }
+
+    [Theory]
     [InlineData("Swarm.Core", "new ThreadPoolMailboxFactory()")]
-    [InlineData("Swarm.Manager/Orchestration", "new TaskReaper()")]
-    [InlineData("Swarm.Runtime", "controller.StartAsync()")]
+    [InlineData("Swarm.Manager", "new TaskReaper()")]
     public async Task Example_EndsWithoutAnError(string package, string words) =>
         Assert.Empty(await DocumentedCode.RunAsync($"src/{package}/README.md", words));
 
     [Fact]
-    public async Task Security_SavesTheCertificateOfANode()
+    public async Task Rpc_SavesTheCertificateOfANode()
     {
         string certificates = Path.Combine(_home, "certificates");
 
-        await DocumentedCode.RunAsync(
-            "src/Swarm.Rpc/Security/README.md", "JoinToken.Parse(", ("/var/lib/my-cluster/certificates", certificates));
+        await DocumentedCode.RunAsync("src/Swarm.Rpc/README.md", "ClusterCa.Create(", ("/var/lib/my-cluster/certificates", certificates));
 
         Assert.NotEmpty(Directory.GetFiles(certificates));
+    }
+
+    private static string WaitFor(string output) => $$"""
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
+        using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}000);
+        while (!System.Text.RegularExpressions.Regex.IsMatch(Console.Output, @"{{output}}"))
+        {
+            await timer.WaitForNextTickAsync(limit.Token);
+        }
+        """;
+
+    private static async Task<string> IdAsync(string flag) => (await Tool.RunProgramAsync("id", null, flag)).Succeeded().Output.Trim();
+
+    // The examples get the paths and the cluster of this test. Programs that run until someone stops them end after their start.
+    private async Task<(string From, string To)[]> ReplacementsAsync(string example) =>
+    [
+        ("/var/lib/", _home + "/"),
+        ("/dev/shm/", _home + "/"),
+        ("user: 65534", $"user: {await IdAsync("-u")}"),
+        ("group: 65534", $"group: {await IdAsync("-g")}"),
+        ("/var/run/swarmd.sock", shop.Cluster.Socket),
+        ("10.0.0.1:4242", shop.Cluster.Address),
+        ("SWMTKN-1-...", shop.Cluster.WorkerToken),
+        (ClientFileName().Match(example).Value, $"\"{shop.ClientFile}\""),
+        (".Image(\"nginx\")", ".Process(\"/bin/sleep\", \"100000\")"),
+        ("node.IsClusterOptional = true", $"(node.IsClusterOptional, node.StateDirectory) = (true, \"{_home}/node\")"),
+        ("Console.ReadLine();", WaitFor("I am ")),
+        ("await builder.Build().RunAsync();", $$"""
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            {{WaitFor(@"(.+\n){2}")}}
+            await host.StopAsync();
+            """),
+        (RunWebApplication().Match(example).Value, $"""
+            app.Urls.Add("http://unix:{_home}/web.sock");
+            await app.StartAsync();
+            Console.WriteLine("listens");
+            await app.StopAsync();
+            """),
+    ];
+
+    [GeneratedRegex(@"""\w+\.swarm""")]
+    private static partial Regex ClientFileName();
+
+    [GeneratedRegex(@"await app\.RunAsync\(.*\);")]
+    private static partial Regex RunWebApplication();
+
+    /// <summary>A manager with a client, the web server <c>shop</c>, and the service <c>hello</c>, which waits for a suitable node.</summary>
+    public sealed class ShopCluster : IAsyncLifetime
+    {
+        internal TestCluster Cluster { get; private set; } = null!;
+
+        internal string ClientFile => Path.Combine(Cluster.Directory, "readme.swarm");
+
+        public async ValueTask InitializeAsync()
+        {
+            Cluster = await TestCluster.StartAsync(workers: 0);
+            await using var swarm = new SwarmClient(Cluster.Socket);
+            (await swarm.Clients.CreateAsync("readme")).Save(ClientFile);
+            await swarm.Services.CreateAsync(Service.Replicated("hello").Work("hello"));
+            await swarm.Services.CreateAsync(
+                Service.Replicated("shop").Process(static process => process.Command(Tool.Replica).RunningWhenListening()));
+            await swarm.Services.WaitAsync("shop", new ServiceWaitOptions { Timeout = TestLimits.Hang });
+        }
+
+        public ValueTask DisposeAsync() => Cluster.DisposeAsync();
     }
 }

@@ -3,17 +3,18 @@ using Swarm.Raft;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/raft.md and of the README of Swarm.Raft.Hosting. ReadmeTests checks that all of them compile.</summary>
+/// <summary>Runs the examples of the READMEs of Swarm.Raft and Swarm.Raft.Hosting. ReadmeTests checks that all of them compile.</summary>
 public sealed class RaftDocumentTests
 {
-    private const string Document = "docs/raft.md";
+    private const string Document = "src/Swarm.Raft/README.md";
+    private const string Hosting = "src/Swarm.Raft.Hosting/README.md";
 
     [Fact]
     public async Task RaftGroup_OfOneMember_CountsVotes()
     {
         string home = Directory.CreateTempSubdirectory("raft-doc-").FullName;
         string printed = await DocumentedCode.RunAsync(
-            Document, "AddStateMachine<Votes>", ("/var/lib/votes", home), ("10.0.0.1:7001", $"127.0.0.1:{TestPorts.Take()}"));
+            Hosting, "AddStateMachine<Votes>", ("/var/lib/votes", home), ("10.0.0.1:7001", $"127.0.0.1:{TestPorts.Take()}"));
         Directory.Delete(home, recursive: true);
 
         Assert.Equal("1 vote", printed.Trim());
@@ -25,7 +26,7 @@ public sealed class RaftDocumentTests
         string home = Directory.CreateTempSubdirectory("raft-readme-").FullName;
         foreach (int sum in (int[])[42, 84])
         {
-            string printed = await DocumentedCode.RunAsync("src/Swarm.Raft.Hosting/README.md", "AddStateMachine<Counter>", ("/var/lib/billing", home));
+            string printed = await DocumentedCode.RunAsync(Hosting, "AddStateMachine<Counter>", ("/var/lib/billing", home));
             Assert.Equal($"result {sum}, value {sum}", printed.Trim());
         }
 
@@ -76,5 +77,5 @@ public sealed class RaftDocumentTests
 
     [Fact]
     public async Task RaftSimulation_OfASeed_Works() => Assert.Contains(
-        " operations, ", await DocumentedCode.RunAsync(Document, "new RaftSimulation("), StringComparison.Ordinal);
+        " operations, ", await DocumentedCode.RunAsync("src/Swarm.Testing/README.md", "new RaftSimulation("), StringComparison.Ordinal);
 }

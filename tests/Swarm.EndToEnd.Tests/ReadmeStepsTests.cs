@@ -5,19 +5,16 @@ namespace Swarm.EndToEnd.Tests;
 public sealed class ReadmeStepsTests
 {
     [Fact]
-    public async Task SevenSteps_WithProcesses_EndWithFiveReplicas_AndNothingIsLeft()
+    public async Task QuickStart_AsPasted_EndsWithFiveReplicasOnTwoNodes_AndNothingIsLeft()
     {
         using var shell = new DocumentedShell();
 
-        ToolResult done = (await shell.RunAsync(DocumentedShell.Blocks("README.md", "Start a cluster in the shell")[0])).Succeeded();
+        ToolResult done = (await shell.RunAsync(DocumentedShell.QuickStart())).Succeeded();
 
-        for (int step = 1; step <= 7; step++)
-        {
-            Assert.Contains($"# {step}. ", done.Output, StringComparison.Ordinal);
-        }
-
-        Assert.Equal(5, done.Lines.Count(l => l.Contains(" web.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal)));
-        Assert.Contains(done.Lines, l => l.Contains(" web ", StringComparison.Ordinal) && l.TrimEnd().EndsWith("5/5", StringComparison.Ordinal));
+        string[] tasks = [.. done.Lines.Where(l => l.Contains(" demo.", StringComparison.Ordinal) && l.Contains(" RUNNING ", StringComparison.Ordinal))];
+        Assert.Equal(5, tasks.Length);
+        Assert.All(["node-1", "node-2"], node => Assert.Contains(tasks, l => l.Contains(node, StringComparison.Ordinal)));
+        Assert.Contains("demo: 5/5 running", done.Output, StringComparison.Ordinal);
         Assert.Equal(["bin", "commands.sh"], Directory.GetFileSystemEntries(shell.Directory).Select(Path.GetFileName).Order());
         Assert.Empty(TaskProcess.AllUnder(shell.Directory));
     }

@@ -1,30 +1,26 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the examples of docs/testing.md and of the README of Swarm.Testing.</summary>
+/// <summary>Runs the examples of the README of Swarm.Testing.</summary>
 public sealed class TestingDocumentTests
 {
-    private const string Document = "docs/testing.md";
     private const string Readme = "src/Swarm.Testing/README.md";
 
     [Fact]
     public async Task Leader_IsKilled_AnotherManagerLeads()
     {
-        string printed = (await DocumentedCode.RunAsync(Document, "managers: 3")).Trim();
+        string printed = (await DocumentedCode.RunAsync(Readme, "managers: 3")).Trim();
 
         Assert.Matches("^node-[123] leads instead of node-[123]$", printed);
         Assert.NotEqual(printed.Split(' ')[0], printed.Split(' ')[^1]);
     }
 
     [Theory]
-    [InlineData(Document, "AddWork<Mailer>", "5 of 5 copies run")]
-    [InlineData(Document, "cluster.Isolate(", "8 tasks run")]
-    [InlineData(Readme, "AdvanceAsync", "")]
-    [InlineData(Readme, "Workers = 2", "")]
-    [InlineData(Readme, "AddWork<Mailer>", "")]
-    [InlineData(Readme, "Seed = 7", "")]
-    public async Task Example_DoesWhatTheDocumentSays(string document, string words, string expected) =>
-        Assert.Equal(expected, (await DocumentedCode.RunAsync(document, words)).Trim());
+    [InlineData("AddWork<Mailer>", "5 of 5 copies run")]
+    [InlineData("cluster.Isolate(", "8 tasks run")]
+    [InlineData("Seed = 7", "")]
+    public async Task Example_DoesWhatTheDocumentSays(string words, string expected) =>
+        Assert.Equal(expected, (await DocumentedCode.RunAsync(Readme, words)).Trim());
 
     [Fact]
     public async Task Readme_ItsFirstExample_PrintsEachTask() => Assert.Equal(

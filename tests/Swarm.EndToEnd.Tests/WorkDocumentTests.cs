@@ -11,9 +11,9 @@ public sealed class WorkDocumentTests : IDisposable
     public void Dispose() => Directory.Delete(_home, recursive: true);
 
     [Theory]
-    [InlineData("docs/background-services.md", "sends mails", "copy 3 sends mails")]
-    [InlineData("docs/leader-only-work.md", "LeaderTerm term", "creates invoices in term ")]
-    [InlineData("docs/deployments.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
+    [InlineData("docs/background-work.md", "sends mails", "copy 3 sends mails")]
+    [InlineData("docs/background-work.md", "LeaderTerm term", "creates invoices in term ")]
+    [InlineData("docs/updates.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
     public async Task Example_DoesWhatThePageSays(string document, string words, string expected)
     {
         string printed = await DocumentedCode.RunAsync(
@@ -41,7 +41,7 @@ public sealed class WorkDocumentTests : IDisposable
             await host.Services.GetRequiredService<Swarm.Client.SwarmClient>().Secrets.CreateAsync(secret);
             """;
         string printed = await DocumentedCode.RunAsync(
-            "docs/background-services.md",
+            "docs/background-work.md",
             "work.Secret(",
             ("/var/lib/app/node", $"{_home}/node"),
             (
@@ -83,7 +83,7 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task Terms_OldWriterContinuesAfterAPause_CannotChangeAnyRow()
     {
         const long OldTerm = 1L << 40;
-        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/leader-only-work.md"));
+        string page = await File.ReadAllTextAsync(Path.Combine(Tool.Root, "docs/background-work.md"));
         string[] sql = [.. page.Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
         using (SqliteConnection database = OpenDatabase())
         {

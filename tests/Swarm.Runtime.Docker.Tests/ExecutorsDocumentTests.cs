@@ -4,11 +4,9 @@ using Swarm.Runtime.Docker.Containers;
 
 namespace Swarm.Runtime.Docker.Tests;
 
-/// <summary>Checks that docs/executors.md lists the real versions and options.</summary>
+/// <summary>Checks that the READMEs of the executors list the real versions and options.</summary>
 public sealed partial class ExecutorsDocumentTests
 {
-    private static readonly string Text = File.ReadAllText(Path.Combine(Root, "docs", "executors.md"));
-
     /// <summary>The root directory of the repository.</summary>
     internal static string Root
     {
@@ -27,13 +25,15 @@ public sealed partial class ExecutorsDocumentTests
     [Fact]
     public void Versions_AreThoseThatAreChecked() => Assert.Equal(
         VersionGates.All.Select(g => $"{g.Feature} {g.Since}"),
-        VersionRow().Matches(Text).Select(m => $"{m.Groups["what"].Value} {m.Groups["version"].Value}"));
+        VersionRow().Matches(ReadmeOf(typeof(DockerExecutor))).Select(m => $"{m.Groups["what"].Value} {m.Groups["version"].Value}"));
 
     [Theory]
     [InlineData(typeof(DockerExecutorOptions))]
     [InlineData(typeof(InProcessExecutorOptions))]
     public void Options_AreAllThere(Type options) => Assert.All(
-        options.GetProperties(), p => Assert.Contains($"`{p.Name}`", Text, StringComparison.Ordinal));
+        options.GetProperties(), p => Assert.Contains($"`{p.Name}`", ReadmeOf(options), StringComparison.Ordinal));
+
+    private static string ReadmeOf(Type type) => File.ReadAllText(Path.Combine(Root, "src", type.Assembly.GetName().Name!, "README.md"));
 
     [GeneratedRegex(@"^\| (?<what>[^|]+) \| (?<version>1\.\d+) \|$", RegexOptions.Multiline)]
     private static partial Regex VersionRow();

@@ -8,7 +8,7 @@ using Swarm.Security;
 
 namespace Swarm.Client;
 
-/// <summary>The format of a client file: one JSON object. docs/client-files.md lists its properties.</summary>
+/// <summary>The format of a client file: one JSON object. The README of the package lists its properties.</summary>
 internal static class ClientFileFormat
 {
     /// <summary>The maximum size of a file in bytes. A file usually has about 2 KiB.</summary>

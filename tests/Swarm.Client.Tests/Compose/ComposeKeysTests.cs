@@ -7,7 +7,7 @@ using Swarm.Core;
 namespace Swarm.Compose.Tests;
 
 /// <summary>
-/// Checks the tables of <c>docs/compose-keys.md</c>: each row is correct, and no key and no form of a value in <c>specification.txt</c> is missing.
+/// Checks the tables of <c>Compose/KEYS.md</c>: each row is correct, and no key and no form of a value in <c>specification.txt</c> is missing.
 /// </summary>
 public sealed class ComposeKeysTests
 {
@@ -214,7 +214,7 @@ public sealed class ComposeKeysTests
     private static IEnumerable<(string Section, string[] Examples, string[] Results)> ReadRows()
     {
         string section = "";
-        foreach (string line in Read("compose-keys.md"))
+        foreach (string line in Read("KEYS.md"))
         {
             section = line.StartsWith("## ", StringComparison.Ordinal) ? line[3..] : section;
             if (line.StartsWith("| `", StringComparison.Ordinal))

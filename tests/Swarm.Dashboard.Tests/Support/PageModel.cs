@@ -3,7 +3,7 @@ using Swarm.Dashboard.Contract;
 
 namespace Swarm.Dashboard.Tests.Support;
 
-/// <summary>The objects that a page knows after some messages, as docs/dashboard-api.md describes it.</summary>
+/// <summary>The objects that a page knows after some messages, as the README of Swarm.Dashboard describes it.</summary>
 internal sealed class PageModel
 {
     private SortedDictionary<string, object> _rows = new(StringComparer.Ordinal);

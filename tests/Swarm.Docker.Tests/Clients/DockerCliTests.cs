@@ -150,16 +150,6 @@ public sealed class DockerCliTests
         directory.Delete(recursive: true);
     }
 
-    [Fact]
-    public void Readme_FirstScreen_HasTheCommandsOfThePage()
-    {
-        string[] blocks = DocumentedShell.Blocks(Page, "Create a cluster");
-
-        string readme = string.Join('\n', File.ReadLines(Path.Combine(Tool.Root, "README.md")).Take(30));
-
-        Assert.Contains(string.Concat(blocks), readme, StringComparison.Ordinal);
-    }
-
     private static string Swarmd(DirectoryInfo directory) =>
         $"'{Tool.Path("swarmd")}' --state-dir '{directory.FullName}/node' --listen-control-api '{directory.FullName}/control.sock'";
 }

@@ -36,7 +36,7 @@ public sealed partial class PackageTests(PackedPackages packages)
         string commit = Commit().Match(PackedPackages.Read(packages.PathOf("Swarm.Client"), "Swarm.Client.nuspec")).Groups[1].Value;
 
         Assert.Contains(
-            $"[Create and watch services from C#]({PackedPackages.RepositoryUrl}/blob/{commit}/docs/client.md) has more examples.",
+            $"[Control a cluster from C#]({PackedPackages.RepositoryUrl}/blob/{commit}/docs/client.md) has more examples.",
             PackedPackages.Read(packages.PathOf("Swarm.Client"), "README.md"),
             StringComparison.Ordinal);
     }
@@ -48,7 +48,7 @@ public sealed partial class PackageTests(PackedPackages packages)
         (await RunAsync("pack", Project("Swarm.Client"), "--no-build", "-c", "Release", "-o", folder, "-p:RepositoryUrl=")).Succeeded();
 
         string readme = PackedPackages.Read(Path.Combine(folder, Path.GetFileName(packages.PathOf("Swarm.Client"))), "README.md");
-        Assert.Contains("\nCreate and watch services from C# has more examples.", readme, StringComparison.Ordinal);
+        Assert.Contains("\nControl a cluster from C# has more examples.", readme, StringComparison.Ordinal);
     }
 
     [Fact]

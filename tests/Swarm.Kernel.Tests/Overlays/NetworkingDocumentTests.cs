@@ -5,7 +5,7 @@ using Swarm.Networking;
 
 namespace Swarm.Kernel.Tests.Overlays;
 
-/// <summary>Tests the commands in docs/overlay-networking.md.</summary>
+/// <summary>Tests the commands in the README of Swarm.Networking.</summary>
 public sealed partial class NetworkingDocumentTests
 {
     [Fact]
@@ -17,7 +17,7 @@ public sealed partial class NetworkingDocumentTests
             root = Path.GetDirectoryName(root) ?? throw new IOException("Swarm.sln was not found in a parent folder of the tests");
         }
 
-        string document = File.ReadAllText(Path.Combine(root, "docs", "overlay-networking.md"));
+        string document = File.ReadAllText(Path.Combine(root, "src", "Swarm.Networking", "README.md"));
         DirectoryInfo folder = Directory.CreateTempSubdirectory();
         using NetworkNamespace host = NetworkNamespace.Create();
         try

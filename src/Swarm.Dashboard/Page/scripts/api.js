@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Calls the server. docs/dashboard-api.md describes the messages.
+// Calls the server. The README of the package describes the messages.
 
 import { readSession, withSession } from './session.js';
 
