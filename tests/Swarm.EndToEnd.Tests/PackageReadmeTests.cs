@@ -19,7 +19,7 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.EngineApi"] = "^listens$",
         ["Swarm.Hosting"] = "^(copy [12] is running\n){2}$",
         ["Swarm.Manager"] = "^SWMTKN-1-",
-        ["Swarm.Networking"] = @"^lo: MTU \d+\n(.+\n)*IPVS: \w+$",
+        ["Swarm.Networking"] = @"^IPVS: \w+, nftables: (True|False), best balancer: ",
         ["Swarm.Raft"] = "^committed: set x 1$",
         ["Swarm.Raft.Hosting"] = "^result 42, value 42$",
         ["Swarm.Rpc"] = "^-----BEGIN CERTIFICATE-----",
