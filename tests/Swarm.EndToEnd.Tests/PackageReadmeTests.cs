@@ -15,7 +15,7 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
         ["Swarm.Api"] = "^web: from 3 to 5\nread-only clients may send it: False$",
         ["Swarm.Client"] = "^5/5$",
         ["Swarm.Core"] = "^web reserves 536870912 bytes\nweb 80/Tcp\ndns 53/Udp$",
-        ["Swarm.Dashboard"] = "^http://localhost:5000/swarm/.*#.+\nlistens$",
+        ["Swarm.Dashboard"] = "^Open http://localhost:5000/swarm/.*#.+\nlistens$",
         ["Swarm.EngineApi"] = "^listens$",
         ["Swarm.Hosting"] = "^(copy [12] is running\n){2}$",
         ["Swarm.Manager"] = "^SWMTKN-1-",
