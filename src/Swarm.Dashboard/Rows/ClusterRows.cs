@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -12,7 +13,7 @@ namespace Swarm.Dashboard.Rows;
 /// objects in the cluster.
 /// </summary>
 /// <remarks>Rows of services and tasks are computed in <see cref="TakeChanges"/>. So many changes of one service cost little.</remarks>
-internal sealed class ClusterRows
+internal sealed class ClusterRows : IClusterCopy
 {
     private readonly Dictionary<string, ServiceGroup> _groups = new(StringComparer.Ordinal);
     private readonly Dictionary<string, object> _rows = new(StringComparer.Ordinal);
@@ -68,7 +69,7 @@ internal sealed class ClusterRows
     /// <typeparam name="T">The kind of the objects.</typeparam>
     /// <param name="ids">The ids of the objects that exist.</param>
     public void Retain<T>(IReadOnlySet<string> ids)
-        where T : IStoreObject
+        where T : class, IStoreObject
     {
         IStoreObject[] missing = typeof(T) == typeof(Node) ? [.. _nodes.Values.Where(n => !ids.Contains(n.Id))]
             : typeof(T) == typeof(Service)
@@ -84,13 +85,7 @@ internal sealed class ClusterRows
         Dictionary<string, ManagerStatus> before = _managers ?? [];
         _managers = managers.Where(static n => n.ManagerStatus is not null)
             .ToDictionary(static n => n.Id, static n => n.ManagerStatus, StringComparer.Ordinal);
-        foreach (string id in before.Keys.Union(_managers.Keys, StringComparer.Ordinal))
-        {
-            if (_nodes.TryGetValue(id, out Node? node))
-            {
-                SetNodeRow(node);
-            }
-        }
+        SetNodeRows(before.Keys.Union(_managers.Keys, StringComparer.Ordinal));
     }
 
     /// <summary>Computes the rows of changed objects.</summary>
@@ -136,13 +131,7 @@ internal sealed class ClusterRows
         _haveNodesChanged = false;
         IReadOnlyDictionary<string, string> before = _replaced;
         _replaced = NodeHostnames.FindReplaced(_nodes.Values);
-        foreach (string id in before.Keys.Union(_replaced.Keys, StringComparer.Ordinal))
-        {
-            if (_nodes.TryGetValue(id, out Node? node))
-            {
-                SetNodeRow(node);
-            }
-        }
+        SetNodeRows(before.Keys.Union(_replaced.Keys, StringComparer.Ordinal));
     }
 
     private void Update(string id, ServiceGroup group)
@@ -184,6 +173,14 @@ internal sealed class ClusterRows
         return group;
     }
 
+    private void SetNodeRows(IEnumerable<string> ids)
+    {
+        foreach (string id in ids.Where(_nodes.ContainsKey))
+        {
+            SetNodeRow(_nodes[id]);
+        }
+    }
+
     private void SetNodeRow(Node node)
     {
         NodeRow row = NodeRows.Create(node, _managers is null ? node.ManagerStatus : _managers.GetValueOrDefault(node.Id));
@@ -206,4 +203,17 @@ internal sealed class ClusterRows
             _changedRows.Add(id);
         }
     }
+}
+
+/// <summary>A service with all its tasks, and the ids of their rows. Not thread-safe.</summary>
+internal sealed class ServiceGroup
+{
+    /// <summary>Gets or sets the service. Null if it was removed, or is not known yet.</summary>
+    public Service? Service { get; set; }
+
+    /// <summary>Gets the tasks by id, also those that have ended.</summary>
+    public Dictionary<string, ApiTask> Tasks { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets the ids of the rows that this group has now.</summary>
+    public HashSet<string> Rows { get; set; } = [];
 }

@@ -3,7 +3,6 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Orchestration;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -21,9 +20,8 @@ internal static class NetworkCommands
     /// <returns>The id of the new network.</returns>
     public static string Create(IStoreTransaction tx, NetworkSpec spec)
     {
-        string name = spec.Annotations.Name;
-        ControlRules.NameFree.Require(tx.GetByName<Network>(name) is null, "network", name);
-        if (spec.Ingress && NetworkUse.FindIngress(tx) is { } ingress)
+        RequestedObjects.RequireFreeName<Network>(tx, spec.Annotations.Name);
+        if (spec.Ingress && NetworkUsers.FindIngress(tx) is { } ingress)
         {
             throw ControlRules.NetworkIngressPresent.Rejection(ingress.Id);
         }
@@ -47,7 +45,7 @@ internal static class NetworkCommands
         Annotations? annotations = network.Spec?.Annotations;
         ControlRules.NetworkPredefined.Require(!IsPredefined(network), network.Id, annotations?.Name);
         string name = annotations is { Name.Length: > 0 } ? annotations.Name : network.Id;
-        switch (NetworkUse.FindUser(tx, network.Id))
+        switch (NetworkUsers.FindUser(tx, network.Id))
         {
             case Service service when network.IsIngress():
                 throw ControlRules.NetworkIngressInUse.Rejection(service.Id, service.Spec?.Annotations?.Name);

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Manager.ControlApi.Validation;
 using Swarm.Orchestration;
 using Swarm.Store;
 using Version = Swarm.Api.Objects.Version;
@@ -19,8 +18,7 @@ internal static class ServiceCommands
     /// <returns>The id of the new service.</returns>
     public static string Create(IStoreTransaction tx, ServiceSpec spec)
     {
-        ControlRules.NameFree.Require(
-            tx.GetByName<Service>(spec.Annotations.Name) is null, "service", spec.Annotations.Name);
+        RequestedObjects.RequireFreeName<Service>(tx, spec.Annotations.Name);
         ServiceSpec resolved = ServiceReferences.Check(tx, spec, serviceId: "");
         string id = tx.Ids.NewId();
         var service = new Service { Id = id, Spec = resolved, SpecVersion = new Version { Index = tx.EntryIndex } };
@@ -51,7 +49,7 @@ internal static class ServiceCommands
         ControlRules.ServiceNetworksMoved.Require(
             resolved.Networks.Equals(stored.Spec.Networks) || !resolved.Task.Networks.Equals(stored.Spec.Task.Networks));
 #pragma warning restore CS0612
-        Service updated = ServiceHistory.ChangeSpec(tx, stored, resolved);
+        Service updated = RevisionHistory.ChangeSpec(tx, stored, resolved);
         updated.JobStatus = GetJobStatus(tx, stored, resolved);
         return updated;
     }
@@ -73,7 +71,7 @@ internal static class ServiceCommands
     /// <returns>The changed service. The caller must write it. Null if the service already has this revision.</returns>
     public static Service? RollBack(IStoreTransaction tx, Service stored, ulong number)
     {
-        IReadOnlyList<ServiceRevision> history = ServiceHistory.StoreAll(tx, stored);
+        IReadOnlyList<ServiceRevision> history = RevisionHistory.StoreAll(tx, stored);
         ServiceRevision? revision = history.FirstOrDefault(r => r.Number == number);
         ControlRules.ServiceRevision.Require(
             revision is not null,

@@ -17,13 +17,12 @@ internal sealed class VolumesCore : IReactorCore
     private static readonly TimeSpan FirstDelay = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan LastDelay = TimeSpan.FromMinutes(1);
 
-    private readonly TimerQueue _timers = new();
+    private readonly TimerQueue<string> _timers = new();
     private readonly Dictionary<string, VolumeCall> _inFlight = new(StringComparer.Ordinal);
     private readonly Dictionary<VolumeAction, (int Attempts, DateTimeOffset Due)> _failed = [];
 
     // The ids that plugins use for nodes, also for nodes that were removed in this leadership term.
     private readonly Dictionary<(string NodeId, string Plugin), string> _nodeIds = [];
-    private List<VolumeCall> _outputs = [];
     private IStoreReader? _view;
 
     /// <inheritdoc/>
@@ -32,13 +31,8 @@ internal sealed class VolumesCore : IReactorCore
     /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    /// <summary>Returns the calls to make, and clears the list.</summary>
-    public IReadOnlyList<VolumeCall> TakeOutputs()
-    {
-        List<VolumeCall> taken = _outputs;
-        _outputs = [];
-        return taken;
-    }
+    /// <inheritdoc/>
+    public ReactorOutputs Outputs { get; } = new();
 
     /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -64,7 +58,7 @@ internal sealed class VolumesCore : IReactorCore
         _failed.Clear();
         _nodeIds.Clear();
         _timers.Clear();
-        _outputs = [];
+        Outputs.Clear();
     }
 
     /// <inheritdoc/>
@@ -156,7 +150,7 @@ internal sealed class VolumesCore : IReactorCore
             _timers.Cancel(volumeId);
             var call = new VolumeCall(action, volume, IdOf(action.NodeId, volume), ReadSecrets(volume));
             _inFlight.Add(volumeId, call);
-            _outputs.Add(call);
+            Outputs.Add(call);
             return;
         }
     }
@@ -213,4 +207,34 @@ internal sealed class VolumesCore : IReactorCore
 
         return secrets;
     }
+}
+
+/// <summary>An output of <see cref="VolumesCore"/>. <see cref="VolumeManager"/> executes it, writes the result, and reports the end.</summary>
+/// <param name="Action">The call.</param>
+/// <param name="Volume">The volume.</param>
+/// <param name="PluginNodeId">The id of the node that the plugin uses. Empty if it is unknown.</param>
+/// <param name="Secrets">The secrets that the plugin needs.</param>
+internal sealed record VolumeCall(
+    VolumeAction Action, Volume Volume, string PluginNodeId, IReadOnlyDictionary<string, string> Secrets) : ReactorOutput;
+
+/// <summary>A call to the controller part of a storage plugin.</summary>
+/// <param name="Kind">The kind of call.</param>
+/// <param name="VolumeId">The id of the volume object.</param>
+/// <param name="NodeId">The id of the node. Empty if the call is not about a node.</param>
+internal sealed record VolumeAction(VolumeActionKind Kind, string VolumeId, string NodeId = "");
+
+/// <summary>The calls to the controller part of a storage plugin.</summary>
+internal enum VolumeActionKind
+{
+    /// <summary>Create the volume.</summary>
+    Create,
+
+    /// <summary>Attach the volume to a node.</summary>
+    Publish,
+
+    /// <summary>Detach the volume from a node.</summary>
+    Unpublish,
+
+    /// <summary>Delete the volume.</summary>
+    Delete,
 }

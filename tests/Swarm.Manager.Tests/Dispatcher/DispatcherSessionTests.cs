@@ -240,7 +240,7 @@ public sealed class DispatcherSessionTests
         _h.Lead();
         string session = _h.Register("n1");
 
-        _h.Core.OnStreamClosed(_h.Sessions[0].Stream);
+        _h.Core.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
         _h.ExecuteOutputs();
         Assert.Equal(State.Disconnected, _h.State.Get<Node>("n1")!.Status.State);
         _h.Core.OnHeartbeat("n1", session, _h.Now + TimeSpan.FromSeconds(10));
@@ -254,7 +254,7 @@ public sealed class DispatcherSessionTests
     {
         _h.Lead();
         string session = _h.Register("n1");
-        _h.Core.OnStreamClosed(_h.Sessions[0].Stream);
+        _h.Core.OnStreamClosed(_h.Sessions[0].Stream, _h.Now);
         _h.ExecuteOutputs();
 
         _h.OpenSession("n1", session);
@@ -416,7 +416,7 @@ public sealed class DispatcherSessionTests
         _h.Posted.Clear();
         _h.OpenSession("n1", description: new NodeDescription { Hostname = "one" });
         long second = _h.OpenSession("n2", description: new NodeDescription { Hostname = "two" });
-        _h.Core.OnStreamClosed(second);
+        _h.Core.OnStreamClosed(second, _h.Now);
         _h.ExecuteOutputs();
 
         Assert.Equal(1, _h.PostsHeld);

@@ -12,7 +12,6 @@ namespace Swarm.Simulation;
 public sealed partial class RaftSimulation
 {
     private const string Directory = "/raft";
-    private const ulong MaxMissingEntries = 100;
     private readonly SortedDictionary<ulong, string> _configured = [];
     private readonly SortedDictionary<ulong, ulong> _configuredIds = [];
 
@@ -67,7 +66,7 @@ public sealed partial class RaftSimulation
     private bool CanStart(SimulatedMember member, RaftRecovery found)
     {
         ulong id = member.ConfiguredId;
-        MemberRecord? record = MemberRecord.Find(member.Files, Directory, found, id);
+        DirectoryRecord? record = DirectoryRecord.Find(member.Files, Directory, found, id);
         bool isFirst = _configured.ContainsKey(id);
         IReadOnlyDictionary<ulong, string> configured = isFirst ? _configured : new Dictionary<ulong, string> { [id] = AddressOf(id) };
         member.Start = new MemberStart(id, configured, !isFirst, record, _random.NextUInt64);
@@ -199,7 +198,7 @@ public sealed partial class RaftSimulation
     {
         Leader = member.Node?.Leader ?? 0,
         Applied = member.Machine?.Applied ?? 0,
-        Members = member.Machine is not { } machine ? [] : [.. RaftInvariants.All(machine.Members)
+        Members = member.Machine is not { } machine ? [] : [.. machine.Members.AllIds()
             .Select(id => ReportedMember.Create(machine.Members, id, AddressOf(_configuredIds[id])))],
     };
 
@@ -230,7 +229,7 @@ public sealed partial class RaftSimulation
     }
 
     private ulong[] FindLost(SimulatedMember member, ConfState members) =>
-        [.. RaftInvariants.All(members).Where(id => id != member.Id && _configuredIds[id] == member.ConfiguredId)];
+        [.. members.AllIds().Where(id => id != member.Id && _configuredIds[id] == member.ConfiguredId)];
 
     private void Replace(SimulatedMember member)
     {
@@ -249,7 +248,7 @@ public sealed partial class RaftSimulation
 
             ulong[] lost = FindLost(member, asked.Result.Configuration);
             if ((lost.Length > 0 || asked.Result.Configuration.IsMember(member.Id))
-                && MemberStart.Replace(asked.Result, member.Id, lost, MaxMissingEntries, default) is { } change)
+                && MembershipRules.Replace(asked.Result, member.Id, lost, default) is { } change)
             {
                 _ = node.ChangeMembersAsync(change);
             }
@@ -318,7 +317,7 @@ public sealed partial class RaftSimulation
     private bool HasDirectory(ulong id) => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost && !member.IsFlipped;
 
     private bool AllReplaced() => !_options.LostDirectories
-        || RaftInvariants.All(_invariants.Members).All(id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost);
+        || _invariants.Members.AllIds().All(id => _members.TryGetValue(id, out SimulatedMember? member) && !member.IsLost);
 
     /// <summary>A majority loses its directories. Then no member can have a leader, and all members must know the reason.</summary>
     private void LoseMajority()

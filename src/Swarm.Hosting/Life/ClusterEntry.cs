@@ -1,0 +1,334 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Hosting.Life;
+using Swarm.Manager;
+using Swarm.Runtime;
+using Swarm.Security;
+using Swarm.Specs;
+using Swarm.Store;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Loads the identity of a node, or lets the node create or join a cluster. Deletes the state of a cluster that the node leaves. Used only in
+/// the node's mailbox.
+/// </summary>
+/// <param name="context">The shared objects of the node.</param>
+/// <param name="keys">The keys that can encrypt the private key of the node.</param>
+/// <param name="managers">The other managers.</param>
+internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownManagers managers)
+{
+    // When all managers start after a long time, none of them can respond. So a manager waits only for a short time.
+    private static readonly TimeSpan RenewalTimeout = TimeSpan.FromSeconds(10);
+
+    // An executor that does not respond must not prevent the node from leaving.
+    private static readonly TimeSpan RemovalTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ClusterFormation? _formation = context.Options.IsClusterDeclared
+        ? new ClusterFormation(context, context.Options, context.Dependencies) : null;
+
+    private ClusterBootstrap? _bootstrap;
+    private bool _isNewCluster;
+
+    /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
+    public EntryKind Configured => context.Options.IsClusterOptional ? EntryKind.None
+        : (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst) ? EntryKind.Create : EntryKind.Join;
+
+    private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    private JoinToken? Token => context.JoinToken.Length > 0 ? JoinToken.Parse(context.JoinToken) : null;
+
+    private DateTimeOffset Now => context.Time.GetUtcNow();
+
+    /// <summary>Returns the data for the first start of the manager part. Later starts find everything in the log.</summary>
+    /// <returns>The data of the cluster if this node created it, now or earlier. Otherwise null. And whether this start creates the
+    /// cluster.</returns>
+    public (ClusterBootstrap? Bootstrap, bool IsNewCluster) TakeBootstrap()
+    {
+        (ClusterBootstrap? Bootstrap, bool IsNewCluster) taken = (_bootstrap, _isNewCluster);
+        (_bootstrap, _isNewCluster) = (null, false);
+        return taken;
+    }
+
+    /// <summary>Loads the identity from an earlier start.</summary>
+    /// <param name="cancellationToken">Cancels calls to other managers.</param>
+    /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
+    public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
+    {
+        (_bootstrap, _isNewCluster) = (null, false);
+        if (Dependencies.ManagerState is { HasKeys: true })
+        {
+            // A locked node also reports its address.
+            context.RestoreAddresses();
+            keys.Open();
+        }
+
+        NodeCredentials? known = Dependencies.Identity.Load(Token);
+        RequireLogToForce(known);
+        if (known is null)
+        {
+            return new NodeLifeInput.NoIdentity();
+        }
+
+        context.RestoreAddresses();
+        if (context.IsDeclared)
+        {
+            _formation!.RequireSameCluster(known);
+        }
+
+        if (known.Role == NodeRole.Manager && (Dependencies.ManagerState is null || Dependencies.Identity.LoadRoot() is not null))
+        {
+            _bootstrap = LoadCluster(known);
+            known = _bootstrap.Node;
+        }
+
+        if (known.NotAfter <= Now)
+        {
+            known = await RenewExpiredAsync(known, cancellationToken);
+        }
+
+        context.Credentials.Replace(known);
+        return new NodeLifeInput.IdentityLoaded(
+            known.Role,
+            WasMember: Dependencies.ManagerState is null or { HasKeys: true },
+            HasManagerData: Dependencies.ManagerState is { HasState: true });
+    }
+
+    /// <summary>Creates the data of a new cluster. The manager part saves them when it starts.</summary>
+    /// <exception cref="SwarmException">There is a sign that the declared cluster already exists, but the node cannot join it.</exception>
+    public async Task<NodeLifeInput> CreateAsync(CancellationToken cancellationToken)
+    {
+        context.SaveAddresses(context.Options);
+        if (context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken))
+        {
+            // This node has lost its state, but the other managers have it.
+            return await JoinAsync(cancellationToken);
+        }
+
+        ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
+        HostingLog.ClusterStarts(context.Logger, made.ClusterId, made.Node.NodeId);
+        (_bootstrap, _isNewCluster) = (CreateBootstrap(made.ClusterId, made.Ca, made.Node), true);
+        context.Credentials.Replace(made.Node);
+        return new NodeLifeInput.Entered(NodeRole.Manager);
+    }
+
+    /// <summary>Joins a cluster and saves the new identity.</summary>
+    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
+    public async Task<NodeLifeInput> JoinAsync(CancellationToken cancellationToken)
+    {
+        context.SaveAddresses(context.Options);
+        NodeCredentials joined = context.IsDeclared
+            ? await _formation!.WaitAndJoinAsync(Token, cancellationToken)
+            : await JoinKnownManagerAsync(cancellationToken);
+        context.Credentials.Replace(joined);
+        return new NodeLifeInput.Entered(joined.Role) { HasJoined = true };
+    }
+
+    // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.
+    public void DeleteIdentity()
+    {
+        try
+        {
+            Dependencies.Identity.Clear();
+        }
+        catch (Exception e)
+        {
+            HostingLog.IdentityNotDeleted(context.Logger, e.Message);
+        }
+    }
+
+    // Delete the certificate last, because it identifies the cluster to which the remaining data belong.
+    public async Task DeleteClusterStateAsync()
+    {
+        IReadOnlyList<StoredTask> tasks = await Dependencies.Tasks.LoadAsync(CancellationToken.None);
+        await Dependencies.Tasks.WriteAsync([.. tasks.Select(static t => new TaskStateWrite(t.Task.Id, null))], CancellationToken.None);
+        Dependencies.ManagerState?.Remove();
+        await RemoveWorkAsync(Dependencies.Executors);
+        if (Dependencies.Agent.Networks is { } networks)
+        {
+            await networks.ClearAsync(CancellationToken.None);
+        }
+
+        Dependencies.Identity.Clear();
+        HostingLog.Left(context.Logger, context.Credentials.Current?.NodeId ?? "", context.Credentials.Current?.Organization ?? "");
+        context.ForgetCluster();
+    }
+
+    // The agent has stopped the tasks. Their containers would stay, because the next cluster does not know them.
+    private async Task RemoveWorkAsync(IReadOnlyList<IExecutor> executors)
+    {
+        using var limit = new CancellationTokenSource(RemovalTimeout, context.Time);
+        foreach (IExecutor executor in executors)
+        {
+            try
+            {
+                await executor.ReconcileAsync([], limit.Token);
+            }
+            catch (Exception e)
+            {
+                string reason = e is OperationCanceledException && limit.IsCancellationRequested
+                    ? $"no response within {RemovalTimeout.TotalSeconds} s" : e.Message;
+                HostingLog.WorkNotRemoved(context.Logger, executor.RuntimeName, reason);
+            }
+        }
+    }
+
+    private void RequireLogToForce(NodeCredentials? known)
+    {
+        if (context.ForcesNewCluster && (known?.Role != NodeRole.Manager || Dependencies.ManagerState is not { HasKeys: true }))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"{context.Options.StateDirectory} contains no log of a manager. "
+                    + "--force-new-cluster (in C#: SwarmNodeOptions.ForceNewCluster) needs one. "
+                    + "Use the state directory of a remaining manager.");
+        }
+    }
+
+    private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
+    {
+        TimeSpan timeout = context.Options.StartTimeout;
+        using var limit = new CancellationTokenSource(timeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        IReadOnlyList<string> addresses = FindOtherAddresses();
+        string shown = string.Join(", ", addresses);
+        var join = new JoinOptions { Token = Token, Availability = context.Options.Availability };
+        join.MaxTries = Math.Max(join.MaxTries, 2 * addresses.Count);
+        try
+        {
+            return await context.JoinAsync(addresses, join, linked.Token);
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw new SwarmException(SwarmErrorCode.DeadlineExceeded,
+                $"the node could not join at {shown} within {timeout.TotalSeconds:0} s");
+        }
+        catch (SwarmException e) when (e.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal))
+        {
+            throw new SwarmException(
+                e.Code,
+                $"{e.Message.TrimEnd('.')}. If they have lost their state, start a remaining manager once with --force-new-cluster",
+                e);
+        }
+    }
+
+    // All managers can have the same list. Nothing listens at the address of this node yet.
+    private IReadOnlyList<string> FindOtherAddresses()
+    {
+        SwarmNodeOptions options = context.Options;
+        string[] others = [.. context.JoinAddresses.Where(a => !NodeAddresses.IsAdvertised(a, options.Advertise, options.Listen))];
+        return others.Length > 0 ? others : context.JoinAddresses;
+    }
+
+    private ClusterBootstrap LoadCluster(NodeCredentials known)
+    {
+        CertificateKeyPair root = Dependencies.Identity.LoadRoot() ?? throw new SwarmException(
+            SwarmErrorCode.FailedPrecondition,
+            $"this node is a manager of cluster {known.Organization}, but its state directory does not contain the root key. "
+                + "Use an empty state directory.");
+        var ca = new ClusterCa(Dependencies.Issuer, root);
+        if (Dependencies.ManagerState is null)
+        {
+            HostingLog.MemoryIsLost(context.Logger, known.Organization);
+        }
+
+        // A manager with a log gets its new certificate from other managers, or issues it with the newest root in its log.
+        if (known.NotAfter <= Now && Dependencies.ManagerState is not { HasState: true })
+        {
+            known = ca.IssueCredentials(known.NodeId, NodeRole.Manager, known.Organization, SwarmDefaults.NodeCertificateExpiry, Now);
+            Dependencies.Identity.Save(known);
+        }
+
+        return CreateBootstrap(known.Organization, ca, known);
+    }
+
+    private ClusterBootstrap CreateBootstrap(string clusterId, ClusterCa ca, NodeCredentials node) =>
+        new(clusterId, ca, ca.CreateToken(), ca.CreateToken(), node)
+        {
+            Spec = CreateSpec(),
+            Availability = context.Options.Availability,
+            UnlockKey = context.Options.AutoLock ? UnlockKey.Create(Dependencies.Issuer) : null,
+            AddressPools = context.Options.AddressPools,
+            SubnetSize = context.Options.SubnetSize,
+            DataPathPort = context.Options.DataPathPort,
+        };
+
+    private ClusterSpec CreateSpec()
+    {
+        ClusterSpec spec = ClusterBootstrap.DefaultSpec;
+        spec.CaConfig.ExternalCas.AddRange(context.Options.ExternalAuthorities);
+        SpecValidator.Validate(spec);
+        return spec;
+    }
+
+    // The managers accept the last certificate of a node, also after it has expired. So the node only needs a manager that responds.
+    private async Task<NodeCredentials> RenewExpiredAsync(NodeCredentials known, CancellationToken cancellationToken)
+    {
+        if (known.Role != NodeRole.Manager || Dependencies.ManagerState is not { HasKeys: true } state)
+        {
+            // The node starts without a session, and renews the certificate in the background. Its tasks continue in the meantime.
+            HostingLog.CertificateExpired(context.Logger, known.NodeId, known.NotAfter);
+            return known;
+        }
+
+        return await TryRenewAsync(known, cancellationToken)
+            ?? await RenewFromLogAsync(known, state.ReadStore(keys.Require()), cancellationToken);
+    }
+
+    private async Task<NodeCredentials?> TryRenewAsync(NodeCredentials known, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<string> others = await managers.FindAsync(isRequired: false, cancellationToken);
+        if (others.Count == 0)
+        {
+            return null;
+        }
+
+        using var limit = new CancellationTokenSource(RenewalTimeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        int next = 0;
+        try
+        {
+            NodeCredentials renewed = await context.Enroller.RenewAsync(
+                () => others[next++ % others.Count],
+                new NodeCredentialsSource(known),
+                new JoinOptions { MaxTries = others.Count, RetryDelay = TimeSpan.Zero },
+                linked.Token);
+            Dependencies.Identity.Save(renewed);
+            HostingLog.Renewed(context.Logger, renewed.NotAfter);
+            return renewed;
+        }
+        catch (Exception e) when (e is SwarmException or OperationCanceledException && !cancellationToken.IsCancellationRequested)
+        {
+            // The other managers may be in the same situation. Then each manager uses its own log.
+            return null;
+        }
+    }
+
+    // All managers may have been off for longer than their certificates are valid. Then no manager can renew certificates, but each manager
+    // has the root key in its log.
+    private async Task<NodeCredentials> RenewFromLogAsync(NodeCredentials known, StoreView store, CancellationToken cancellationToken)
+    {
+        NodeCredentials renewed;
+        try
+        {
+            renewed = await ManagerCertificate.IssueAsync(
+                Dependencies.Issuer, Dependencies.Manager.ExternalAuthority, store, known, Now, cancellationToken);
+        }
+        catch (SwarmException e)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"this manager's certificate expired at {known.NotAfter:u}, no other manager renewed it, and its log does not help: "
+                + $"{e.Message.TrimEnd('.')}. Start the other managers first. If this does not help, run 'swarmctl node demote {known.NodeId}' "
+                + "on another manager, empty the state directory and join again.",
+                e);
+        }
+
+        Dependencies.Identity.Save(renewed);
+        HostingLog.RenewedFromLog(context.Logger, known.NodeId, known.NotAfter);
+        return renewed;
+    }
+}

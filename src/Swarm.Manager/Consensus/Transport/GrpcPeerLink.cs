@@ -1,0 +1,241 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Rpc;
+
+namespace Swarm.Raft.Grpc;
+
+/// <summary>
+/// Sends messages to one member. Entries must keep their order. Other messages, such as heartbeats, votes and responses, can overtake them.
+/// So both kinds have separate queues and streams, and a large message with entries never delays a heartbeat. All methods except
+/// <see cref="Add"/> run in the mailbox of the transport.
+/// </summary>
+internal sealed class GrpcPeerLink : IAsyncDisposable
+{
+    private readonly RaftTransport _owner;
+    private readonly PeerQueue _ordered;
+    private readonly PeerQueue _unordered;
+    private readonly CancellationTokenSource _stop = new();
+    private readonly GrpcPeerConnection _connection;
+    private readonly PeerCalls _calls;
+    private readonly PeerHealth _health;
+    private RaftPeerKind _kind;
+    private bool _wasKnown;
+    private bool _isDetecting;
+    private CancellationTokenSource? _sending;
+    private CancellationTokenSource _pause;
+    private DateTimeOffset _lastSign;
+    private int _paused;
+
+    internal GrpcPeerLink(RaftTransport owner, RaftPeer peer, IRpcConnection connection)
+    {
+        _owner = owner;
+        _pause = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        _connection = new GrpcPeerConnection(owner, peer, connection, _stop.Token);
+        _calls = new PeerCalls(_connection, OnFailedAsync);
+        _health = new PeerHealth(_connection);
+        _kind = peer.Kind;
+        _wasKnown = _kind != RaftPeerKind.Unknown;
+        _ordered = CreateQueue(owner);
+        _unordered = CreateQueue(owner);
+    }
+
+    internal RaftPeer Peer => _connection.Peer;
+
+    /// <summary>Gets whether the link waits before it connects again. Thread-safe.</summary>
+    internal bool IsPaused => Volatile.Read(ref _paused) > 0;
+
+    /// <summary>
+    /// Called for a message from the member while the link is paused. The member is running again, so the link connects immediately. If the
+    /// member can reach this one, but not the other way round, most of its messages have no effect.
+    /// </summary>
+    internal void OnSignOfLife()
+    {
+        DateTimeOffset now = _owner.Mailbox.Time.GetUtcNow();
+        if (!_stop.IsCancellationRequested && now - _lastSign >= RaftTransportLimits.MaxRetryDelay)
+        {
+            _lastSign = now;
+            using CancellationTokenSource pause = _pause;
+            _pause = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+            pause.Cancel();
+        }
+    }
+
+    /// <summary>Adds a message to its queue. Returns false if the queue is full, and the message is dropped. Thread-safe.</summary>
+    internal bool Add(in RaftMessage message)
+    {
+        if (message.Type == MessageType.MsgPreVote)
+        {
+            _owner.Mailbox.Post(CheckPreVoteSupport);
+        }
+
+        return (message.Type == MessageType.MsgApp ? _ordered : _unordered).TryAdd(message);
+    }
+
+    internal void Start()
+    {
+        Run(_ordered, isOrdered: true);
+        Run(_unordered, isOrdered: false);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        _stop.Cancel();
+        _ordered.Wake();
+        _unordered.Wake();
+        await _connection.Connection.DisposeAsync();
+    }
+
+    /// <inheritdoc cref="PeerHealth.IsHealthyAsync"/>
+    internal Task<bool?> IsHealthyAsync() => _health.IsHealthyAsync();
+
+    /// <summary>
+    /// Sends one snapshot at a time. If the core sends another one, the first is no longer useful, because it is too old or has an earlier
+    /// term. So it is cancelled, and only the result of the last one is reported.
+    /// </summary>
+    internal async void SendSnapshot(RaftMessage message, Func<Stream?> open)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token);
+        CancellationTokenSource? before = _sending;
+        _sending = stop;
+        before?.Cancel();
+        bool arrived = false;
+        try
+        {
+            arrived = await SnapshotSender.SendAsync(_connection.Invoker, message, open, _owner, stop.Token);
+            if (arrived)
+            {
+                ConsensusLog.SnapshotSent(_owner.Logger, Peer.NodeId, Peer.Address, message.Snapshot!.Index);
+            }
+        }
+        catch (Exception e)
+        {
+            if (_sending == stop)
+            {
+                ConsensusLog.SnapshotNotSent(_owner.Logger, Peer.NodeId, Peer.Address, e.Message);
+            }
+        }
+
+        if (_sending == stop)
+        {
+            // Always report the result. Otherwise the core would wait forever before it sends anything else to this member.
+            _sending = null;
+            _owner.Node.ReportSnapshot(Peer.Id, arrived);
+        }
+    }
+
+    private async void Run(PeerQueue queue, bool isOrdered)
+    {
+        while (!_stop.IsCancellationRequested)
+        {
+            // The tick interval depends on the software of all members. So ask for it before there is a message to send.
+            if (_wasKnown || !isOrdered)
+            {
+                await queue.WaitAsync();
+            }
+
+            if (_stop.IsCancellationRequested)
+            {
+                return;
+            }
+
+            try
+            {
+                await (_kind switch
+                {
+                    RaftPeerKind.Unknown => DetectKindAsync(),
+                    RaftPeerKind.Native => PeerStream.SendAsync(_connection, queue),
+                    _ => _calls.SendNextAsync(queue, isOrdered),
+                });
+            }
+            catch (Exception e)
+            {
+                await OnFailedAsync(queue, e);
+            }
+        }
+    }
+
+    /// <summary>Finds out which software the member uses. Both queues share one request.</summary>
+    private async Task DetectKindAsync()
+    {
+        if (_isDetecting)
+        {
+            await _owner.DelayAsync(RaftTransportLimits.RetryDelay, _stop.Token);
+            return;
+        }
+
+        _isDetecting = true;
+        try
+        {
+            var client = new Api.Ext.Peer.PeerClient(_connection.Invoker);
+            Api.Ext.CapabilitiesResponse can = await client.CapabilitiesAsync(
+                new Api.Ext.CapabilitiesRequest(), _connection.CreateCallOptions(RaftTransportLimits.SendTimeout));
+            SetKind(can.Features.Contains(RaftTransport.LinkFeature) ? RaftPeerKind.Native : RaftPeerKind.SwarmKit);
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            SetKind(RaftPeerKind.SwarmKit);
+        }
+        finally
+        {
+            _isDetecting = false;
+        }
+    }
+
+    private void SetKind(RaftPeerKind kind)
+    {
+        (_kind, _wasKnown) = (kind, true);
+        if (kind == RaftPeerKind.Native)
+        {
+            _owner.Node.ReportHealthy(Peer.Id, healthy: false);
+        }
+
+        _owner.Peers.SetKind(Peer.Id, kind);
+    }
+
+    /// <summary>
+    /// Handles a failed stream or call. Messages in flight may be lost, and waiting messages would arrive too late. The core sends the
+    /// important ones again.
+    /// </summary>
+    private async Task OnFailedAsync(PeerQueue queue, Exception error)
+    {
+        if (_stop.IsCancellationRequested)
+        {
+            return;
+        }
+
+        queue.Clear();
+        _owner.Node.ReportUnreachable(Peer.Id);
+        if (_kind == RaftPeerKind.SwarmKit || error is RpcException { StatusCode: StatusCode.Unimplemented })
+        {
+            // The member may have been replaced by other software.
+            _kind = RaftPeerKind.Unknown;
+        }
+
+        _connection.OnError(error);
+        CheckHealth();
+
+        // The member can be off for days, or another cluster responds at its address.
+        _paused++;
+        await _owner.DelayAsync(queue.Retry.Next(), _pause.Token);
+        _paused--;
+    }
+
+    private static PeerQueue CreateQueue(RaftTransport owner) =>
+        new(new GrowingDelay(owner.Mailbox.Time, RaftTransportLimits.RetryDelay, RaftTransportLimits.MaxRetryDelay));
+
+    /// <summary>
+    /// Checks whether the member is healthy after a pre-vote. A very old member ignores pre-votes without an error. The only sign is that
+    /// the member is healthy but does not respond.
+    /// </summary>
+    private void CheckPreVoteSupport()
+    {
+        if (_kind != RaftPeerKind.Native)
+        {
+            CheckHealth();
+        }
+    }
+
+    private void CheckHealth() => _health.Check(() => _kind == RaftPeerKind.Native);
+}

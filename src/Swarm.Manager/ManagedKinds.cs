@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Store;
+using Extension = Swarm.Api.Objects.Extension;
+
+namespace Swarm.Orchestration;
+
+/// <summary>Defines the kinds of resources that the managers write themselves.</summary>
+internal static class ManagedKinds
+{
+    /// <summary>Creates the extension that defines a kind, if it does not exist. The store rejects resources of an unknown kind.</summary>
+    /// <param name="tx">The transaction that creates the resource.</param>
+    /// <param name="kind">The kind. It is also the name of the extension.</param>
+    /// <param name="description">Says what the resources contain.</param>
+    public static void EnsureExists(IStoreTransaction tx, string kind, string description)
+    {
+        if (tx.GetByName<Extension>(kind) is null)
+        {
+            tx.Create(new Extension
+            {
+                Id = tx.Ids.NewId(),
+                Annotations = new Annotations { Name = kind },
+                Description = description,
+            });
+        }
+    }
+
+    /// <summary>Reads the payload of a resource. Null if it is missing or not valid, because a manager of another kind can change it.</summary>
+    public static T? ReadPayload<T>(Resource? resource)
+        where T : class, IMessage, new()
+    {
+        try
+        {
+            return resource?.Payload?.TryUnpack(out T payload) == true ? payload : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Orchestration.Slots;
+using Swarm.Orchestration.Work;
+using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Orchestration;
+
+/// <summary>Keeps the requested number of tasks of each replicated service, in slots from 1.</summary>
+/// <remarks>
+/// A new replica gets the lowest free slot. If a task ends, or its node is down, drained or removed, a new task replaces it in the same
+/// slot. The restart policy applies. Scaling down starts on the nodes with the most tasks of the service. Running tasks move to other nodes
+/// only on request (<see cref="RebalanceRequests"/>).
+/// </remarks>
+/// <param name="options">The options. Null means the defaults.</param>
+public sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+{
+    /// <inheritdoc/>
+    public override string Name => "replicated";
+
+    private protected override bool Handles(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.Replicated;
+
+    private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+        head.TasksBySlot(serviceId, key.Slot);
+
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
+        SlotPlanner.Plan(entry.Service, key, slot, mayReplace: true, head, now, Options);
+
+    private protected override IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, IStoreReader head)
+    {
+        ulong desired = entry.Service.Spec?.Replicated?.Replicas ?? 0;
+        bool isBalanced = (ulong)entry.SlotsInUse.Count == desired && entry.FreeSlotsWithTasks.Count == 0;
+        return isBalanced ? [] : Balance(entry, desired, head);
+    }
+
+    private protected override void EnqueueNode(string nodeId, IStoreReader head)
+    {
+        foreach (ApiTask task in head.TasksByNode(nodeId))
+        {
+            if (task.Slot != 0)
+            {
+                Enqueue(task.ServiceId, SlotKey.Of(task));
+            }
+        }
+    }
+
+    private static IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, ulong desired, IStoreReader head)
+    {
+        string service = entry.Service.Id;
+        ulong taken = (ulong)entry.SlotsInUse.Count;
+        ulong slot = 0;
+        if (taken < desired)
+        {
+            slot = entry.FirstFreeSlot();
+            for (; taken < desired; taken++, slot++)
+            {
+                while (entry.SlotsInUse.ContainsKey(SlotKey.Numbered(slot)))
+                {
+                    slot++;
+                }
+
+                SlotKey key = SlotKey.Numbered(slot);
+                yield return tx => tx.CreateTask(service, key, TaskState.Running);
+            }
+
+            slot--;
+        }
+
+        // Also remove the old tasks of slots that are no longer needed. All free slots up to the last filled slot have a task again.
+        IEnumerable<SlotKey> left = entry.FreeSlotsWithTasks.Where(key => key.Slot > slot);
+        foreach (SlotKey key in taken > desired ? left.Concat(entry.SlotsToRemove(desired)) : left)
+        {
+            foreach (ApiTask task in new SlotTasks(head.TasksBySlot(service, key.Slot)).All.Reverse())
+            {
+                yield return tx => tx.SetDesiredState(task.Id, TaskState.Remove);
+            }
+        }
+    }
+}

@@ -1,0 +1,336 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Raft;
+
+/// <summary>
+/// The work of a leader: accept proposals, replicate and commit them (paper §5.3, §5.4; flow control as in thesis §10.2).
+/// </summary>
+internal sealed partial class RaftMachine
+{
+    /// <summary>Size of this leader's proposals that were not passed to the program to be applied yet, in bytes.</summary>
+    private long _uncommitted;
+
+    internal ProposalResult Propose(ReadOnlyMemory<byte> data, EntryType type)
+    {
+        if (Role != RaftRole.Leader)
+        {
+            return ForwardProposal(data, type);
+        }
+
+        if (TransferTarget != 0)
+        {
+            return ProposalResult.LeaderTransferring;
+        }
+
+        if (Tracker.Find(Id) is null)
+        {
+            return ProposalResult.NoLeader;
+        }
+
+        if (!data.IsEmpty && _uncommitted > 0 && _uncommitted + data.Length > _options.MaxUncommittedBytes)
+        {
+            return ProposalResult.TooMuchUncommitted;
+        }
+
+        _uncommitted += data.Length;
+        Log.Append(new LogEntry(Term, Log.LastIndex + 1, data, type));
+        _appendsDue = true;
+        return ProposalResult.Accepted;
+    }
+
+    /// <summary>Reduces the size of the uncommitted proposals, because these entries are committed.</summary>
+    internal void OnCommitted(ReadOnlySpan<LogEntry> entries)
+    {
+        if (Role == RaftRole.Leader)
+        {
+            foreach (LogEntry entry in entries)
+            {
+                // Entries of earlier terms were never counted.
+                _uncommitted = entry.Term == Term ? Math.Max(0, _uncommitted - entry.Data.Length) : _uncommitted;
+            }
+        }
+    }
+
+    /// <summary>Notes that more entries are durable on this member. This counts like a response of another member.</summary>
+    internal void OnStable()
+    {
+        if (Role == RaftRole.Leader && Tracker.Find(Id) is { } self && self.Acknowledge(Log.Stable))
+        {
+            UpdateCommitIndex();
+        }
+    }
+
+    /// <summary>Sends the entries and commit indexes that are due since the last call.</summary>
+    internal void FlushAppends()
+    {
+        if (!_appendsDue || Role != RaftRole.Leader)
+        {
+            return;
+        }
+
+        _appendsDue = false;
+        foreach (Progress member in Tracker.Members)
+        {
+            if (member.Id != Id)
+            {
+                while (TrySendAppend(member))
+                {
+                    // Send messages until the window is full.
+                }
+            }
+        }
+    }
+
+    /// <summary>True if a member needs a newer snapshot than the latest one.</summary>
+    internal bool SnapshotRequired { get; set; }
+
+    internal bool AppendsDue => _appendsDue && Role == RaftRole.Leader;
+
+    internal void OnUnreachable(ulong id)
+    {
+        // Messages in flight are probably lost. Send one message to find out which entries the member has.
+        if (Role == RaftRole.Leader && Tracker.Find(id) is { State: ProgressState.Replicate } member)
+        {
+            member.BecomeProbe();
+        }
+    }
+
+    internal void SnapshotSent(ulong id, bool arrived)
+    {
+        if (Role != RaftRole.Leader || Tracker.Find(id) is not { State: ProgressState.Snapshot } member)
+        {
+            return;
+        }
+
+        if (!arrived)
+        {
+            member.ClearPendingSnapshot();
+        }
+
+        // Wait for a response of the member, for example to a heartbeat, before the next attempt. Otherwise failed attempts could follow
+        // each other without a delay.
+        member.BecomeProbe();
+        member.ProbeSent = true;
+    }
+
+    private void StepLeader(in RaftMessage m)
+    {
+        if (m.Type == MessageType.MsgProp)
+        {
+            StepForwardedProposal(m);
+            return;
+        }
+
+        if (m.Type == MessageType.MsgReadIndex && m.Entries.Length == 1)
+        {
+            _ = ReadIndex(m.Entries.Span[0].Data, m.From);
+            return;
+        }
+
+        if (Tracker.Find(m.From) is not { } member)
+        {
+            return;
+        }
+
+        switch (m.Type)
+        {
+            case MessageType.MsgAppResp:
+                member.RecentActive = true;
+                StepAppendResponse(m, member);
+                break;
+            case MessageType.MsgHeartbeatResp:
+                member.RecentActive = true;
+                StepHeartbeatResponse(m, member);
+                break;
+            case MessageType.MsgTransferLeader:
+                TransferTo(m.From);
+                break;
+        }
+    }
+
+    private void StepAppendResponse(in RaftMessage m, Progress member)
+    {
+        if (m.Reject)
+        {
+            // Skip all positions where the terms differ, because the logs cannot match there.
+            ulong hint = m.LogTerm > 0 ? Log.LastAtOrBelow(m.RejectHint, m.LogTerm).Index : m.RejectHint;
+            if (member.StepBack(m.Index, hint))
+            {
+                if (member.State == ProgressState.Replicate)
+                {
+                    member.BecomeProbe();
+                }
+
+                _appendsDue = true;
+            }
+
+            return;
+        }
+
+        if (m.Index > Log.LastIndex)
+        {
+            // The response is wrong: this log does not contain that entry.
+            return;
+        }
+
+        bool isNew = member.Acknowledge(m.Index);
+        if (!isNew && !(member.Match == m.Index && member.State == ProgressState.Probe))
+        {
+            return;
+        }
+
+        switch (member.State)
+        {
+            case ProgressState.Probe:
+                member.BecomeReplicate();
+                break;
+            case ProgressState.Snapshot when member.Match + 1 >= Log.FirstIndex:
+                member.BecomeReplicate();
+                break;
+            case ProgressState.Replicate:
+                member.Inflights.FreeTo(m.Index);
+                break;
+        }
+
+        _appendsDue = true;
+        UpdateCommitIndex();
+        if (m.From == TransferTarget && member.Match == Log.LastIndex)
+        {
+            SendTimeoutNow(m.From);
+        }
+    }
+
+    private void StepHeartbeatResponse(in RaftMessage m, Progress member)
+    {
+        member.ProbeSent = false;
+        if (member.Match < Log.LastIndex || member.State == ProgressState.Probe)
+        {
+            member.MustSendOnce = true;
+            _appendsDue = true;
+        }
+
+        ConfirmRound(member, m.Context.Span);
+    }
+
+    private void StepForwardedProposal(in RaftMessage m)
+    {
+        foreach (LogEntry entry in m.Entries.Span)
+        {
+            // The member that forwarded the proposal gets no response. For this member, a rejection looks like a lost message.
+            if (entry.Type == EntryType.Normal)
+            {
+                _ = Propose(entry.Data, EntryType.Normal);
+            }
+            else
+            {
+                _ = ProposeConfChange(entry.Data, entry.Type);
+            }
+        }
+    }
+
+    private ProposalResult ForwardProposal(ReadOnlyMemory<byte> data, EntryType type)
+    {
+        if (Leader == 0 || Role != RaftRole.Follower || !_options.ForwardProposals)
+        {
+            return ProposalResult.NoLeader;
+        }
+
+        Send(new RaftMessage { Type = MessageType.MsgProp, To = Leader, Entries = new[] { new LogEntry(0, 0, data, type) } });
+        return ProposalResult.Accepted;
+    }
+
+    /// <summary>Commits the entries that a quorum has. Only an entry of the current term can be counted (paper §5.4.2, figure 8).</summary>
+    private void UpdateCommitIndex()
+    {
+        ulong reached = Math.Min(Tracker.QuorumMatch(), Log.LastIndex);
+        if (reached > Log.Committed && Log.Matches(reached, Term))
+        {
+            Log.CommitTo(reached);
+            _appendsDue = true;
+            ReleaseEarlyReads();
+        }
+    }
+
+    private bool TrySendAppend(Progress member)
+    {
+        bool mustSend = member.MustSendOnce;
+        if (member.IsPaused && !(mustSend && member.State == ProgressState.Replicate))
+        {
+            return false;
+        }
+
+        ulong previous = member.Next - 1;
+        if (!Log.TryTerm(previous, out ulong previousTerm))
+        {
+            return TrySendSnapshot(member);
+        }
+
+        bool full = member.State == ProgressState.Replicate && member.Inflights.IsFull;
+        ReadOnlyMemory<LogEntry> entries = full ? default : Log.Slice(member.Next, Log.LastIndex + 1, _options.MaxMessageBytes);
+        ulong commit = Log.Committed;
+        bool hasNewCommit = member.CommitSent < Math.Min(commit, previous + (ulong)entries.Length);
+        if (entries.IsEmpty && !hasNewCommit && !mustSend && member.State != ProgressState.Probe)
+        {
+            return false;
+        }
+
+        member.MustSendOnce = false;
+        Send(new RaftMessage
+        {
+            Type = MessageType.MsgApp,
+            To = member.Id,
+            Index = previous,
+            LogTerm = previousTerm,
+            Entries = entries,
+            Commit = commit,
+        });
+        member.CommitSent = Math.Max(member.CommitSent, Math.Min(commit, previous + (ulong)entries.Length));
+        if (!entries.IsEmpty || member.State == ProgressState.Probe)
+        {
+            member.Sent(previous + (ulong)entries.Length, LogEntry.SizeOf(entries.Span));
+        }
+
+        return !entries.IsEmpty;
+    }
+
+    private bool TrySendSnapshot(Progress member)
+    {
+        // A snapshot is expensive, so send it only to a member that responds. Until then, heartbeats check the member.
+        member.MustSendOnce = false;
+        if (!member.RecentActive)
+        {
+            return false;
+        }
+
+        if (!Log.Snapshot.Configuration.IsMember(member.Id))
+        {
+            // The snapshot was created before this member was added. Members with etcd's library reject a snapshot that does not contain
+            // them.
+            SnapshotRequired = true;
+            return false;
+        }
+
+        member.BecomeSnapshot(Log.Snapshot.Index);
+        Send(new RaftMessage { Type = MessageType.MsgSnap, To = member.Id, Snapshot = Log.Snapshot });
+        return false;
+    }
+
+    private void BroadcastHeartbeat()
+    {
+        _heartbeatElapsed = 0;
+        ReadOnlyMemory<byte> round = BeginRound();
+        foreach (Progress member in Tracker.Members)
+        {
+            if (member.Id != Id)
+            {
+                // Do not send a commit index above the last matching entry: the log of the member may differ there.
+                Send(new RaftMessage
+                {
+                    Type = MessageType.MsgHeartbeat,
+                    To = member.Id,
+                    Commit = Math.Min(member.Match, Log.Committed),
+                    Context = round,
+                });
+            }
+        }
+    }
+}

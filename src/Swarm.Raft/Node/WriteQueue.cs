@@ -1,0 +1,172 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
+
+namespace Swarm.Raft;
+
+/// <summary>
+/// The write queue: writes everything that is waiting as one batch. Messages that depend on this data are sent when it is durable.
+/// </summary>
+internal sealed class WriteQueue(RaftNode node, RawNode core, IRaftStorage storage)
+{
+    private readonly Lock _gate = new();
+    private List<Ready> _toWrite = [];
+    private List<Ready> _writing = [];
+    private bool _writePosted;
+    private ulong _compactTo;
+    private bool _restoring;
+
+    internal void Post(in Ready ready)
+    {
+        lock (_gate)
+        {
+            _toWrite.Add(ready);
+            if (_writePosted)
+            {
+                return;
+            }
+
+            _writePosted = true;
+        }
+
+        node.WorkQueues.Writing.Post(Write);
+    }
+
+    /// <summary>Lets the storage delete the entries before an index, after the next write.</summary>
+    internal void PostCompaction(ulong keepFrom)
+    {
+        lock (_gate)
+        {
+            _compactTo = keepFrom;
+        }
+
+        Post(default);
+    }
+
+    private void Write()
+    {
+        ulong compactTo;
+        lock (_gate)
+        {
+            _writePosted = false;
+            int now = CountToNextSnapshot();
+            if (now == 0 && _toWrite.Count > 0)
+            {
+                return;
+            }
+
+            (_toWrite, _writing) = (_writing, _toWrite);
+            _toWrite.AddRange(CollectionsMarshal.AsSpan(_writing)[now..]);
+            _writing.RemoveRange(now, _writing.Count - now);
+            (compactTo, _compactTo) = (_compactTo, 0);
+        }
+
+        try
+        {
+            if (!node.Inbox.IsClosed)
+            {
+                WriteBatches(CollectionsMarshal.AsSpan(_writing));
+                if (compactTo != 0)
+                {
+                    storage.Compact(compactTo);
+                }
+            }
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or InvalidDataException or RaftStateException)
+        {
+            // The content of the disk is unknown now, so no message can depend on it.
+            node.Stop(e);
+        }
+
+        _writing.Clear();
+    }
+
+    // A new snapshot deletes the previous one. So the program must first read the previous snapshot. The batches after it wait until then.
+    private int CountToNextSnapshot()
+    {
+        for (int i = 0; i < _toWrite.Count; i++)
+        {
+            if (_toWrite[i].Snapshot is null)
+            {
+                continue;
+            }
+
+            if (_restoring)
+            {
+                return i;
+            }
+
+            _restoring = true;
+        }
+
+        return _toWrite.Count;
+    }
+
+    /// <summary>Continues after the program has read a snapshot from the leader.</summary>
+    internal void OnRestored()
+    {
+        lock (_gate)
+        {
+            _restoring = false;
+            if (_toWrite.Count == 0 || _writePosted)
+            {
+                return;
+            }
+
+            _writePosted = true;
+        }
+
+        node.WorkQueues.Writing.Post(Write);
+    }
+
+    private void WriteBatches(Span<Ready> batches)
+    {
+        int from = 0;
+        for (int i = 0; i < batches.Length; i++)
+        {
+            if (batches[i].Snapshot is { } snapshot)
+            {
+                // First write everything before the snapshot. Then the snapshot replaces the log. The entries and the hard state of its own
+                // batch follow.
+                WriteRun(batches[from..i]);
+                storage.InstallSnapshot(snapshot, batches[i].HardState);
+                node.Applying.Post(new ApplyWork { Restore = snapshot });
+                from = i;
+            }
+        }
+
+        WriteRun(batches[from..]);
+        foreach (ref readonly Ready written in batches)
+        {
+            if (written.MessagesAfterPersist.Length > 0)
+            {
+                node.Send(written.MessagesAfterPersist.Span);
+            }
+        }
+
+        Ready[] done = batches.ToArray();
+        if (done.Length > 0)
+        {
+            node.Inbox.Call(() =>
+            {
+                foreach (ref readonly Ready ready in done.AsSpan())
+                {
+                    core.Persisted(ready);
+                }
+            });
+        }
+    }
+
+    private void WriteRun(Span<Ready> batches)
+    {
+        foreach (ref readonly Ready ready in batches)
+        {
+            if (ready.Entries.Length > 0 || ready.HardState is not null)
+            {
+                long started = node.Time.GetTimestamp();
+                storage.Write(batches);
+                node.RecordTime(RaftMeter.WriteDuration, started);
+                return;
+            }
+        }
+    }
+}

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Formats.Asn1;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Swarm.Security;
+
+/// <summary>
+/// Verifies that a certificate was signed with the key of another certificate (RFC 5280 §4.1.1). .NET has this function only as a part of
+/// chain building.
+/// </summary>
+internal static class CertificateSignature
+{
+    private const int MinRsaBits = 2048;
+
+    public static bool Verify(X509Certificate2 child, X509Certificate2 issuer)
+    {
+        try
+        {
+            var outer = new AsnReader(child.RawDataMemory, AsnEncodingRules.DER).ReadSequence();
+            ReadOnlyMemory<byte> signed = outer.ReadEncodedValue();
+            string algorithm = outer.ReadSequence().ReadObjectIdentifier();
+            byte[] signature = outer.ReadBitString(out int unused);
+            return unused == 0 && VerifyData(issuer, algorithm, signed.Span, signature);
+        }
+        catch (Exception e) when (e is AsnContentException or CryptographicException or NotSupportedException)
+        {
+            return false;
+        }
+    }
+
+    private static bool VerifyData(X509Certificate2 issuer, string algorithm, ReadOnlySpan<byte> signed, byte[] signature) => algorithm switch
+    {
+        "1.2.840.10045.4.3.2" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA256),
+        "1.2.840.10045.4.3.3" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA384),
+        "1.2.840.10045.4.3.4" => VerifyEcdsa(issuer, signed, signature, HashAlgorithmName.SHA512),
+        "1.2.840.113549.1.1.11" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA256),
+        "1.2.840.113549.1.1.12" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA384),
+        "1.2.840.113549.1.1.13" => VerifyRsa(issuer, signed, signature, HashAlgorithmName.SHA512),
+
+        // Clusters do not use other algorithms, such as SHA-1 and Ed25519. Unknown algorithms are not trusted.
+        _ => false,
+    };
+
+    private static bool VerifyEcdsa(X509Certificate2 issuer, ReadOnlySpan<byte> signed, byte[] signature, HashAlgorithmName hash)
+    {
+        using ECDsa? key = issuer.GetECDsaPublicKey();
+        return key is not null && key.VerifyData(signed, signature, hash, DSASignatureFormat.Rfc3279DerSequence);
+    }
+
+    private static bool VerifyRsa(X509Certificate2 issuer, ReadOnlySpan<byte> signed, byte[] signature, HashAlgorithmName hash)
+    {
+        using RSA? key = issuer.GetRSAPublicKey();
+        return key is not null && key.KeySize >= MinRsaBits && key.VerifyData(signed, signature, hash, RSASignaturePadding.Pkcs1);
+    }
+}

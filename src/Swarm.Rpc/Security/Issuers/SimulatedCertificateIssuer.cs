@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Text;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Core;
+
+namespace Swarm.Security;
+
+/// <summary>
+/// Creates simulated certificates without cryptography, for simulations and tests. Anyone can forge them, so never use them for anything
+/// else. Not thread-safe: use one issuer for each simulation.
+/// </summary>
+/// <param name="random">The source of random numbers. The issuer shares it with the caller.</param>
+/// <remarks>
+/// A key is a random number. A certificate is a line of text with the key, the subject, the validity and the key of the issuer. The same
+/// seed produces the same bytes, and issuing takes microseconds. The in-memory transport of <c>Swarm.Rpc</c> sends these certificates, and
+/// both sides check them with <see cref="Verify"/>. So tokens, roles, expiry, renewal, changes of the root and other clusters work as with
+/// real certificates.
+/// </remarks>
+public sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertificateIssuer
+{
+    private const string Prefix = "-----BEGIN SIMULATED ";
+
+    /// <inheritdoc/>
+    public CertificateKeyPair CreateRoot(DateTimeOffset now)
+    {
+        string key = NewKey();
+        return new CertificateKeyPair(
+            Write("ROOT", Public(key), Seconds(now - ClusterCa.Backdate), Seconds(now.AddYears(20))), Write("KEY", key));
+    }
+
+    /// <inheritdoc/>
+    public CertificateKeyPair CreateRequest()
+    {
+        string key = NewKey();
+        return new CertificateKeyPair(Write("REQUEST", Public(key)), Write("KEY", key));
+    }
+
+    /// <inheritdoc/>
+    public void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
+
+    /// <inheritdoc/>
+    public ByteString Issue(
+        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+    {
+        if (!IsKeyOf(root.CertificatePem, root.KeyPem))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+        }
+
+        string key = Fields(requestPem, "REQUEST", 1, "certificate request")[0];
+        string issuer = Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0];
+        return Write(
+            "CERTIFICATE", key, issuer, subject.Organization, subject.OrganizationalUnit, subject.CommonName, Seconds(notBefore), Seconds(notAfter));
+    }
+
+    /// <inheritdoc/>
+    public NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    {
+        string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "node certificate");
+        if (!SwarmRoleNames.TryParse(fields[3], out NodeRole role))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "this is not a node certificate");
+        }
+
+        _ = Fields(rootPem, "ROOT", 3, "root certificate");
+        bool known = Blocks(rootPem, "ROOT").Concat(Blocks(certificatePem, "CROSS")).Any(authority => authority[0] == fields[1]);
+        return new NodeCertificateInfo(fields[4], role, fields[2], Time(fields[5]), Time(fields[6]),
+            ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority), known ? ByteString.CopyFromUtf8(fields[1]) : ByteString.Empty);
+    }
+
+    /// <inheritdoc/>
+    public CertificateInfo ReadSubject(ByteString certificatePem)
+    {
+        string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
+        return new CertificateInfo(new CertificateSubject(fields[2], fields[3], fields[4]), Time(fields[5]), Time(fields[6]));
+    }
+
+    /// <inheritdoc/>
+    public void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
+    {
+        string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
+        _ = Fields(rootPem, "ROOT", 3, "root certificate");
+        string? problem = !FindTrustedKeys(certificatePem, rootPem).Contains(fields[1])
+            ? "the certificate is not signed by a trusted root"
+            : now < Time(fields[5]) ? $"the certificate is not valid before {Time(fields[5]):u}. Check the clocks."
+            : now > Time(fields[6]) ? $"the certificate expired at {Time(fields[6]):u}"
+            : null;
+        if (problem is not null)
+        {
+            throw new SwarmException(SwarmErrorCode.Unauthenticated, $"the certificate is not trusted: {problem}");
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    {
+        string[] certificate = Split(certificatePem);
+        string[] key = Split(keyPem);
+        return certificate.Length > 1 && key.Length > 1 && key[0] == "KEY" && certificate[1] == Public(key[1]);
+    }
+
+    /// <inheritdoc/>
+    public CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    {
+        string[] fields = Split(authorityPem) is ["CROSS", ..]
+            ? Fields(authorityPem, "CROSS", 4, "certificate of the authority")
+            : Fields(authorityPem, "ROOT", 3, "certificate of the authority");
+        return new CertificateAuthorityInfo(
+            ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority), ByteString.CopyFromUtf8(fields[0]), Time(fields[^1]));
+    }
+
+    /// <inheritdoc/>
+    public ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    {
+        ArgumentNullException.ThrowIfNull(root);
+        if (!IsKeyOf(root.CertificatePem, root.KeyPem))
+        {
+            throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+        }
+
+        string[] authority = Fields(authorityPem, "ROOT", 3, "certificate of the authority");
+        return Write("CROSS", authority[0], Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0], authority[1], authority[2]);
+    }
+
+    /// <inheritdoc/>
+    public ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    {
+        ArgumentNullException.ThrowIfNull(authority);
+        return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "certificate of the authority")[0]);
+    }
+
+    /// <inheritdoc/>
+    public byte[] CreateTokenSecret()
+    {
+        byte[] secret = new byte[JoinToken.SecretBytes];
+        random.NextBytes(secret);
+        return secret;
+    }
+
+    private string NewKey() => random.NextUInt64().ToString("x16", CultureInfo.InvariantCulture);
+
+    private static string Public(string key) => "public-" + new string([.. key.Reverse()]);
+
+    private static string Seconds(DateTimeOffset time) => time.ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
+
+    private static DateTimeOffset Time(string seconds) =>
+        DateTimeOffset.FromUnixTimeSeconds(long.Parse(seconds, CultureInfo.InvariantCulture));
+
+    private static ByteString Write(string kind, params string[] fields) =>
+        ByteString.CopyFromUtf8($"{Prefix}{kind}-----\n{string.Join('|', fields)}\n-----END SIMULATED {kind}-----\n");
+
+    // A cross certificate has the key of an authority, and the key of the authority that signed it.
+    private static HashSet<string> FindTrustedKeys(ByteString certificatePem, ByteString rootPem)
+    {
+        var trusted = Blocks(rootPem, "ROOT").Select(static root => root[0]).ToHashSet(StringComparer.Ordinal);
+        string[][] crosses = [.. Blocks(certificatePem, "CROSS")];
+        while (Array.Exists(crosses, cross => trusted.Contains(cross[1]) && trusted.Add(cross[0])))
+        {
+            // Another cross certificate can be trusted now.
+        }
+
+        return trusted;
+    }
+
+    private static IEnumerable<string[]> Blocks(ByteString pem, string kind)
+    {
+        string[] lines = Encoding.UTF8.GetString(pem.Span).Split('\n');
+        for (int i = 0; i + 1 < lines.Length; i++)
+        {
+            if (lines[i] == $"{Prefix}{kind}-----")
+            {
+                yield return lines[i + 1].Split('|');
+            }
+        }
+    }
+
+    private static string[] Fields(ByteString pem, string kind, int count, string what)
+    {
+        string[] parts = Split(pem);
+        return parts.Length == count + 1 && parts[0] == kind
+            ? parts[1..]
+            : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"the {what} is not valid");
+    }
+
+    private static string[] Split(ByteString pem)
+    {
+        string[] lines = Encoding.UTF8.GetString(pem.Span).Split('\n');
+        return lines.Length >= 3 && lines[0].StartsWith(Prefix, StringComparison.Ordinal)
+            ? [lines[0][Prefix.Length..].TrimEnd('-'), .. lines[1].Split('|')]
+            : [];
+    }
+}

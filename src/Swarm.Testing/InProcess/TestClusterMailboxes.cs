@@ -1,0 +1,120 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Core;
+
+namespace Swarm.Testing;
+
+/// <summary>Creates mailboxes on the thread pool and counts their work. So a test can wait until all of them are idle.
+/// Thread-safe.</summary>
+internal sealed class TestClusterMailboxes(TimeProvider time) : IMailboxFactory
+{
+    private const int MaxDescribed = 5;
+    private readonly Lock _lock = new();
+
+    // The work items of each mailbox since the last idle moment.
+    private readonly Dictionary<string, (int Unfinished, int Finished)> _work = new(StringComparer.Ordinal);
+    private int _pending;
+    private TaskCompletionSource? _idle;
+
+    public TimeProvider Time { get; } = time;
+
+    public Mailbox Create(string name) => new Counted(this, new ThreadPoolMailbox(name, Time));
+
+    /// <summary>Returns a task that completes when no mailbox has work.</summary>
+    public Task WaitForIdleAsync()
+    {
+        lock (_lock)
+        {
+            return _pending == 0
+                ? Task.CompletedTask
+                : (_idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        }
+    }
+
+    /// <summary>
+    /// Describes the mailboxes with the most work since the last idle moment. So an error message can show why the cluster is not idle. A
+    /// blocked mailbox has unfinished work items. A loop without a delay has many finished ones.
+    /// </summary>
+    public string DescribeWork()
+    {
+        lock (_lock)
+        {
+            return string.Join(", ", _work
+                .OrderByDescending(static work => work.Value.Unfinished)
+                .ThenByDescending(static work => work.Value.Finished)
+                .Take(MaxDescribed)
+                .Select(static work => $"{work.Key} ({work.Value.Unfinished} unfinished, {work.Value.Finished} finished)"));
+        }
+    }
+
+    private void AddWork(string mailbox)
+    {
+        lock (_lock)
+        {
+            _pending++;
+            (int unfinished, int finished) = _work.GetValueOrDefault(mailbox);
+            _work[mailbox] = (unfinished + 1, finished);
+        }
+    }
+
+    private void RemoveWork(string mailbox)
+    {
+        lock (_lock)
+        {
+            (int unfinished, int finished) = _work[mailbox];
+            _work[mailbox] = (unfinished - 1, finished + 1);
+            if (--_pending == 0)
+            {
+                _work.Clear();
+                _idle?.SetResult();
+                _idle = null;
+            }
+        }
+    }
+
+    private sealed class Counted(TestClusterMailboxes all, Mailbox inner) : WrappingMailbox(inner)
+    {
+        public override void Post(SendOrPostCallback d, object? state)
+        {
+            all.AddWork(Name);
+            base.Post(d, state);
+        }
+
+        protected override void EndWork() => all.RemoveWork(Name);
+    }
+}
+
+/// <summary>Runs its work in another mailbox, and notices the start and the end of each work item.</summary>
+internal abstract class WrappingMailbox(Mailbox inner) : Mailbox
+{
+    public override string Name => inner.Name;
+
+    public override TimeProvider Time => inner.Time;
+
+    public override void Post(SendOrPostCallback d, object? state) => inner.Post(_ => Run(d, state), null);
+
+    /// <summary>Returns false if the work item must not run.</summary>
+    protected virtual bool TryStartWork() => true;
+
+    protected abstract void EndWork();
+
+    private void Run(SendOrPostCallback d, object? state)
+    {
+        if (!TryStartWork())
+        {
+            return;
+        }
+
+        // Continuations must also pass through this mailbox.
+        SynchronizationContext? outer = Current;
+        SetSynchronizationContext(this);
+        try
+        {
+            d(state);
+        }
+        finally
+        {
+            SetSynchronizationContext(outer);
+            EndWork();
+        }
+    }
+}

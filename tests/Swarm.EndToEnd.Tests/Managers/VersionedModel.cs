@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Simulation;
+
+namespace Swarm.Managers.Tests;
+
+/// <summary>
+/// A model of objects with optimistic concurrency: an update succeeds only if it contains the current version of the object. Each object is
+/// a separate key.
+/// </summary>
+/// <remarks>
+/// The output is the object after the read or update. The model cannot predict new versions, because they are log indexes. So after an
+/// update with an unknown outcome, the version is <see cref="UnknownVersion"/>. The next operation that reads the value shows the real
+/// version.
+/// </remarks>
+internal sealed class VersionedModel : ISequentialModel<VersionedValue, VersionedInput, VersionedValue>
+{
+    /// <summary>The version of an object after an update without a response.</summary>
+    public const ulong UnknownVersion = ulong.MaxValue;
+
+    /// <inheritdoc/>
+    public VersionedValue Initial => default;
+
+    /// <inheritdoc/>
+    public string KeyOf(VersionedInput input) => input.Key;
+
+    /// <inheritdoc/>
+    public bool Step(
+        VersionedValue state, HistoryOperation<VersionedInput, VersionedValue> operation, out VersionedValue next)
+    {
+        ArgumentNullException.ThrowIfNull(operation);
+        var (input, output) = (operation.Input, operation.Output);
+        next = state;
+        if (!input.IsUpdate)
+        {
+            next = operation.IsOutcomeUnknown ? state : output;
+            return operation.IsOutcomeUnknown
+                || (output.Value == state.Value && (output.Version == state.Version || state.Version == UnknownVersion));
+        }
+
+        if (state.Version != input.BasedOn && state.Version != UnknownVersion)
+        {
+            return operation.IsOutcomeUnknown;
+        }
+
+        next = operation.IsOutcomeUnknown ? new VersionedValue(UnknownVersion, input.Value) : output;
+        return operation.IsOutcomeUnknown || (output.Value == input.Value && output.Version > input.BasedOn);
+    }
+}
+
+/// <summary>An operation on an object with a version: a read, or an update that contains the version on which it is based.</summary>
+/// <param name="Key">The name of the object.</param>
+/// <param name="IsUpdate">True for an update, false for a read.</param>
+/// <param name="BasedOn">The version on which the update is based.</param>
+/// <param name="Value">The new value.</param>
+internal readonly record struct VersionedInput(string Key, bool IsUpdate, ulong BasedOn = 0, long Value = 0);
+
+/// <summary>A value with its version. Every update increases the version.</summary>
+/// <param name="Version">The version; 0 before the first update.</param>
+/// <param name="Value">The value.</param>
+internal readonly record struct VersionedValue(ulong Version, long Value);
