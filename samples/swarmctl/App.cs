@@ -3,9 +3,6 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using System.CommandLine.Parsing;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl.Commands;
-using Swarm.Samples.Swarmctl.Completion;
-using Swarm.Samples.Swarmctl.Flags;
 using Swarm.Specs;
 
 namespace Swarm.Samples.Swarmctl;
@@ -87,8 +84,8 @@ internal static class App
             ServiceCommands.Build(cli),
             StackCommands.Build(cli),
             TaskCommands.Build(cli),
-            SecretCommands.Build(cli),
-            ConfigCommands.Build(cli),
+            new SecretCommands(cli).Build(),
+            new ConfigCommands(cli).Build(),
             NetworkCommands.Build(cli),
             VolumeCommands.Build(cli),
             ImageCommands.Build(cli),

@@ -9,7 +9,7 @@ namespace Swarm.Core;
 public static class ObjectNaming
 {
     /// <summary>The label with the name of the stack that an object belongs to. <c>docker stack</c> uses the same label.</summary>
-    public const string StackLabel = "com.docker.stack.namespace";
+    internal const string StackLabel = "com.docker.stack.namespace";
 
     /// <summary>Gets the name of an object.</summary>
     /// <param name="o">The object.</param>
@@ -27,4 +27,20 @@ public static class ObjectNaming
             _ => o.Name,
         };
     }
+
+    /// <summary>Gets the name and the labels that a user has set.</summary>
+    /// <param name="o">The object.</param>
+    /// <returns>The annotations of the spec, or those of a task. Null if the object has none.</returns>
+    public static Annotations? GetAnnotations(this IStoreObject o) => o switch
+    {
+        Service service => service.Spec?.Annotations,
+        Node node => node.Spec?.Annotations,
+        Network network => network.Spec?.Annotations,
+        Volume volume => volume.Spec?.Annotations,
+        Secret secret => secret.Spec?.Annotations,
+        Config config => config.Spec?.Annotations,
+        Cluster cluster => cluster.Spec?.Annotations,
+        ApiTask task => task.Annotations,
+        _ => null,
+    };
 }

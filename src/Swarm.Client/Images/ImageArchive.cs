@@ -53,9 +53,8 @@ public static class ImageArchive
     /// <returns>64 hexadecimal digits.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
-    public static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
+    internal static async Task<string> ComputeDigestAsync(string path, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(path);
         var digest = new ImageDigest();
         JsonNode? manifest = null;
         await ReadAsync(path, async entry =>
@@ -86,11 +85,9 @@ public static class ImageArchive
     /// <returns>Completes when the copy is written.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the file is not an archive with exactly one image.</exception>
     /// <exception cref="IOException">A file cannot be read or written.</exception>
-    public static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
+    internal static async Task RenameAsync(string path, string target, string name, CancellationToken cancellationToken = default)
     {
-        ArgumentNullException.ThrowIfNull(path);
-        ArgumentNullException.ThrowIfNull(target);
-        ImageName parts = ImageName.Parse(name);
+        ImageReference parts = ImageReference.Parse(name);
         bool isRenamed = false;
         await using FileStream file = File.Create(target);
         await using var writer = new TarWriter(file, TarEntryFormat.Pax, leaveOpen: true);
@@ -120,7 +117,7 @@ public static class ImageArchive
         }
     }
 
-    private static void Rename(JsonNode content, string name, ImageName parts)
+    private static void Rename(JsonNode content, string name, ImageReference parts)
     {
         foreach (JsonObject image in ImageDigest.GetItems(content).OfType<JsonObject>())
         {
@@ -131,8 +128,8 @@ public static class ImageArchive
         {
             if (image["annotations"] is JsonObject annotations)
             {
-                annotations[NameAnnotation] = $"{parts.Registry}/{parts.Repository}:{parts.Tag}";
-                annotations[TagAnnotation] = parts.Tag;
+                annotations[NameAnnotation] = $"{parts.Registry}/{parts.Repository}:{parts.TagOrDefault}";
+                annotations[TagAnnotation] = parts.TagOrDefault;
             }
         }
     }

@@ -5,6 +5,7 @@ using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.Manager;
@@ -120,7 +121,6 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
         return new LogQuery(options, request.Flag("timestamps"), request.Flag("details"));
     }
 
-    // In the control API, 0 means all lines, and -N-1 means the last N lines of each task.
     private static long ReadTail(string text)
     {
         if (text is "" or "all")
@@ -133,6 +133,6 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
             throw EngineApiException.ServerError("tail value must be a positive integer or \"all\"");
         }
 
-        return lines >= 0 ? -(long)lines - 1 : throw EngineApiException.ServerError("negative tail values not supported");
+        return lines >= 0 ? LogTail.Last(lines) : throw EngineApiException.ServerError("negative tail values not supported");
     }
 }

@@ -1,0 +1,105 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Swarm.Client;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl backup</c> and <c>swarmctl restore</c>.</summary>
+internal static class BackupCommands
+{
+    /// <summary>Creates the command that saves a backup.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The command.</returns>
+    public static Command Backup(Cli cli)
+    {
+        Argument<string> file = File();
+        Option<bool> force = new("--force", "-f") { Description = "Overwrite an existing file after the new backup is complete" };
+        Option<bool> other = new("--other-cluster") { Description = "With --force: also overwrite the backup of another cluster" };
+        Option<string?> key = KeyFile("Encrypt the backup with the text in this file");
+        const string Description = "Save everything that users have configured in a running cluster to a file";
+        return cli.CreateCommand("backup", Description, [file, force, other, key], async run =>
+        {
+            var options = new SaveBackupOptions
+            {
+                Overwrite = run.Get(force), OverwriteOtherCluster = run.Get(other), Key = Key(run.Get(key)),
+            };
+            Print(run, await run.Client.Backups.SaveAsync(run.Get(file), options, run.Cancellation));
+        });
+    }
+
+    /// <summary>Creates the command that restores a backup.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The command.</returns>
+    public static Command Restore(Cli cli)
+    {
+        Argument<string> file = File();
+        Option<bool> check = new("--check") { Description = "Only check the file and show its content, without a connection to a cluster" };
+        Option<bool> merge = new("--merge")
+        {
+            Description = "Allow a cluster that already has services: add missing objects, keep the settings of the cluster",
+        };
+        Option<string?> key = KeyFile("Decrypt the backup with the text in this file");
+        return cli.CreateCommand("restore", "Restore a backup into a new cluster", [file, check, merge, key], async run =>
+        {
+            if (run.Get(check))
+            {
+                BackupSummary summary = await BackupFile.CheckAsync(run.Get(file), Key(run.Get(key)), run.Cancellation);
+                Print(run, summary);
+                PrintNodes(run, summary);
+                return;
+            }
+
+            var options = new RestoreBackupOptions { Merge = run.Get(merge), Key = Key(run.Get(key)) };
+            RestoreSummary restored = await run.Client.Backups.RestoreAsync(run.Get(file), options, run.Cancellation);
+            string resumed = restored.Resumed ? "continued an interrupted restore: " : "";
+            string from = $"{restored.Backup.ClusterName} ({restored.Backup.ClusterId})";
+            run.Output.WriteLine(string.Create(
+                CultureInfo.InvariantCulture,
+                $"{resumed}{restored.Restored} objects restored from cluster {from}, {restored.Present} already existed"));
+        });
+    }
+
+    private static Argument<string> File() => new("file") { Description = "Path of the backup file" };
+
+    private static Option<string?> KeyFile(string description) => new("--key-file") { Description = description, HelpName = "path" };
+
+    private static BackupKey? Key(string? path) => string.IsNullOrEmpty(path) ? null : BackupKey.FromFile(path);
+
+    private static void Print(Invocation run, BackupSummary backup)
+    {
+        var fields = new FieldList();
+        fields.Add("Cluster", $"{backup.ClusterName} ({backup.ClusterId})");
+        fields.Add("Log position", backup.Index.ToString(CultureInfo.InvariantCulture));
+        fields.Add("Created", backup.CreatedAt.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture));
+        fields.AddIfSet("By", backup.Program);
+        fields.Add("Encrypted", backup.IsEncrypted ? "yes" : "no");
+        fields.Add("Size", Human.Bytes(backup.Bytes));
+        fields.Add("Objects", backup.Counts.Count == 0 ? "none" : string.Join(", ", backup.Counts.Select(static c => Human.Count(c.Value, c.Key))));
+        fields.WriteTo(run.Output);
+    }
+
+    // A restore does not create nodes. The user needs this table to set the labels again that placement constraints use.
+    private static void PrintNodes(Invocation run, BackupSummary backup)
+    {
+        if (backup.Nodes.Count == 0)
+        {
+            return;
+        }
+
+        run.Output.WriteLine();
+        var table = new TextTable(TextTable.ListGap, "Node ID", "Name", "Role", "Availability", "Labels");
+        foreach (Api.Objects.Node node in backup.Nodes)
+        {
+            IEnumerable<KeyValuePair<string, string>> labels = node.Spec?.Annotations?.Labels ?? [];
+            table.Add(
+                node.Id,
+                Names.NodeName(node),
+                Wire.Name(node.Role),
+                Wire.Name(node.Spec?.Availability ?? Api.NodeSpec.Types.Availability.Active),
+                string.Join(' ', labels.OrderBy(static l => l.Key, StringComparer.Ordinal).Select(static l => $"{l.Key}={l.Value}")));
+        }
+
+        table.WriteTo(run.Output);
+    }
+}

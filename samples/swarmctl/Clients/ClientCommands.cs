@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl client …</c>.</summary>
+internal static class ClientCommands
+{
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup(
+        "client", "Manage programs and people that use the cluster from other machines", Create(cli), List(cli), Revoke(cli));
+
+    private static Command Create(Cli cli)
+    {
+        Argument<string> name = new("client name") { Description = "Name of the new client, for example alice" };
+        Option<bool> readOnly = new("--read-only") { Description = "Do not allow the client to change anything" };
+        Option<TimeSpan?> expires = Flag.Validity("--expires", "Validity of the client, for example 30d or 12h (default: 90d)");
+        Option<string?> output = Flag.Text("--output", $"File to create (default: NAME{ClientFile.Extension})", "path").WithAlias("-o");
+        const string Description = "Create a client and write its certificate and key to a file";
+        return cli.CreateCommand("create", Description, [name, readOnly, expires, output], async run =>
+        {
+            string path = run.Get(output) ?? run.Get(name) + ClientFile.Extension;
+            Cli.Require(!Path.Exists(path), $"{path} already exists: delete it, or select another file with --output");
+            ClientFile file = await run.Client.Clients.CreateAsync(run.Get(name), run.Get(readOnly), run.Get(expires), run.Cancellation);
+            try
+            {
+                file.Save(path);
+            }
+            catch (SwarmException)
+            {
+                // Without the file, nobody has the key of this client.
+                await run.Client.Clients.RevokeAsync(file.Credentials.ClientId, run.Cancellation);
+                throw;
+            }
+
+            run.Output.WriteLine(path);
+        });
+    }
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        return cli.CreateCommand("ls", "List clients", flags.Symbols, async run =>
+        {
+            ClientInfo[] clients = Names.Sort(await run.Client.Clients.ListAsync(run.Cancellation), static c => c.Name);
+            run.PrintList(flags, clients, static c => c.Id, () => TextTable.Of(
+                clients,
+                ("ID", static c => c.Id),
+                ("Name", static c => c.Name),
+                ("Access", static c => c.ReadOnly ? "read-only" : "full"),
+                ("Created", c => Human.Ago(c.CreatedAt, run.Now)),
+                ("Expires", c => Remaining(c.ExpiresAt, run.Now))));
+        });
+    }
+
+    private static Command Revoke(Cli cli)
+    {
+        Argument<string> client = new("client name") { Description = "Name or ID of the client" };
+        return cli.CreateCommand("revoke", "Revoke a client: all managers reject its file", [client], async run =>
+        {
+            ClientInfo revoked = await run.Client.Clients.RevokeAsync(run.Get(client), run.Cancellation);
+            run.Output.WriteLine(revoked.Name);
+        });
+    }
+
+    private static string Remaining(Timestamp? end, DateTimeOffset now) => end.ToTime() is not { } time ? ""
+        : time <= now ? "expired"
+        : "in " + Human.FormatDuration(time - now).ToLowerInvariant();
+
+    // Certificates are usually valid for days, and other durations have no unit for them.
+}

@@ -1,0 +1,224 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Security;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl cluster …</c>.</summary>
+internal static class ClusterCommands
+{
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup(
+        "cluster",
+        "Cluster management",
+        ClusterCaCommand.Build(cli, Name()),
+        Inspect(cli),
+        List(cli),
+        UnlockKey(cli),
+        Update(cli));
+
+    private static Argument<string> Name() => new("cluster name")
+    {
+        Description = "ID or name of the cluster (the name is always \"default\")",
+        Arity = ArgumentArity.ZeroOrOne,
+        DefaultValueFactory = static _ => SwarmDefaults.ClusterName,
+    };
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string> name = Name();
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Show the settings and join tokens of a cluster", [name, .. format.Symbols], async run =>
+        {
+            Cluster cluster = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
+            if (!format.TryPrint(run, cluster))
+            {
+                Fields(cluster).WriteTo(run.Output);
+            }
+        });
+    }
+
+    private static FieldList Fields(Cluster cluster)
+    {
+        ClusterSpec spec = cluster.Spec ?? new ClusterSpec();
+        var fields = new FieldList();
+        fields.Add("ID", cluster.Id);
+        fields.Add("Name", spec.Annotations?.Name ?? "");
+        fields.AddLine("Orchestration settings:");
+        long history = spec.Orchestration?.TaskHistoryRetentionLimit ?? SwarmDefaults.TaskHistoryRetentionLimit;
+        fields.AddLine("  Task history entries: " + history.ToString(CultureInfo.InvariantCulture));
+        fields.AddLine("Dispatcher settings:");
+        TimeSpan heartbeat = (spec.Dispatcher?.HeartbeatPeriod).OrDefault(SwarmDefaults.HeartbeatPeriod);
+        fields.AddLine("  Dispatcher heartbeat period: " + GoDuration.Format(heartbeat));
+        fields.AddLine("Certificate Authority settings:");
+        TimeSpan expiry = (spec.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
+        fields.AddLine("  Certificate Validity Duration: " + GoDuration.Format(expiry));
+        if (cluster.RootCa?.RootRotation is not null)
+        {
+            fields.AddLine("  Root Certificate: changing (run 'swarmctl cluster ca default' to see the progress)");
+        }
+
+        if (cluster.RootCa?.JoinTokens is { } tokens)
+        {
+            fields.AddLine("  Join Tokens:");
+            fields.AddLine("    Worker: " + tokens.Worker);
+            fields.AddLine("    Manager: " + tokens.Manager);
+        }
+
+        if (cluster.GetWorkerClients() is { Length: > 0 } access)
+        {
+            fields.AddLine("Control API for programs on workers: " + access);
+        }
+
+        if (cluster.DefaultAddressPool.Count > 0)
+        {
+            fields.AddLine("Network settings:");
+            fields.AddLine("  Address Pools: " + string.Join(", ", cluster.DefaultAddressPool));
+            fields.AddLine(string.Create(CultureInfo.InvariantCulture, $"  Subnet Size: {cluster.SubnetSize}"));
+            fields.AddLine(string.Create(CultureInfo.InvariantCulture, $"  Data Path Port: {cluster.VXLANUDPPort}"));
+        }
+
+        if (spec.TaskDefaults?.LogDriver is { } driver)
+        {
+            fields.AddLine("Default Log Driver: " + WorkFields.GetName(driver));
+            foreach ((string key, string value) in driver.Options.OrderBy(static o => o.Key, StringComparer.Ordinal))
+            {
+                fields.AddLine($"  {key}={value}");
+            }
+        }
+
+        return fields;
+    }
+
+    private static void SetWorkerClients(Annotations annotations, string access)
+    {
+        annotations.Labels.Remove(WorkerClients.Label);
+        if (access != "none")
+        {
+            annotations.Labels.Add(WorkerClients.Label, access);
+        }
+    }
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        return cli.CreateCommand("ls", "List clusters", flags.Symbols, async run =>
+        {
+            IReadOnlyList<Cluster> clusters = await run.Client.Clusters.ListAsync(cancellationToken: run.Cancellation);
+            run.PrintList(flags, clusters, static c => c.Id, () => TextTable.Of(clusters, ("ID", static c => c.Id), ("Name", ObjectNaming.GetName)));
+        });
+    }
+
+    private static Command UnlockKey(Cli cli)
+    {
+        Argument<string> name = Name();
+        return cli.CreateCommand("unlock-key", "Get the unlock key for a cluster", [name], async run =>
+        {
+            _ = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
+            UnlockKey? key = await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation);
+            run.Output.WriteLine(key is null ? "Managers not auto-locked" : $"Managers auto-locked.  Unlock key: {key.Text}");
+        });
+    }
+
+    private static Command Update(Cli cli)
+    {
+        Argument<string> name = Name();
+        Option<bool?> autolock = new("--autolock")
+        {
+            Description = "Lock the managers: each start of a manager then needs the unlock key (--autolock=false to unlock)",
+        };
+        Option<TimeSpan?> expiry = Flag.Validity(
+            "--certexpiry", "Duration node certificates will be valid for, at least 1h (default 2160h0m0s)");
+        Option<TimeSpan?> heartbeat = Flag.Duration("--heartbeatperiod", "Time between the heartbeats of a node (default 5s)");
+        Option<string?> driver = Flag.Text("--log-driver", "Default log driver of tasks", "driver");
+        Option<string[]> options = Flag.Pairs("--log-opt", "Options of the default log driver");
+        Option<string?> rotate = Flag.OneOf(
+            "--rotate-join-token", "Create a new join token: worker, manager or all", "worker", "manager", "all");
+        Option<bool> rotateKey = new("--rotate-unlock-key") { Description = "Rotate the unlock key of the managers" };
+        Option<long?> history = Flag.Value(
+            "--taskhistory",
+            "Number of historic task entries to retain per slot or node",
+            "number",
+            static t => Parse.Number(t, -1, long.MaxValue));
+        Option<string?> workers = Flag.OneOf(
+            "--worker-clients", "Allow programs on workers to use the control API", "none", WorkerClients.ReadOnly, WorkerClients.Full);
+        return cli.CreateCommand(
+            "update",
+            "Update a cluster",
+            [name, autolock, expiry, heartbeat, driver, options, rotate, rotateKey, history, workers],
+            async run =>
+            {
+                Cluster cluster = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
+                bool isLocked = run.Get(autolock) ?? cluster.Spec.EncryptionConfig?.AutoLockManagers ?? false;
+                Cli.Require(
+                    isLocked || !run.Get(rotateKey),
+                    "the managers are not locked, so there is no unlock key to rotate: add --autolock to lock them");
+                string? token = run.Get(rotate);
+                var rotation = new KeyRotation
+                {
+                    WorkerJoinToken = token is "worker" or "all",
+                    ManagerJoinToken = token is "manager" or "all",
+                    ManagerUnlockKey = run.Get(rotateKey),
+                };
+                Cluster updated = await run.Client.Clusters.UpdateAsync(
+                    cluster.Id,
+                    spec =>
+                    {
+                        if (run.Get(autolock) is { } locked)
+                        {
+                            (spec.EncryptionConfig ??= new()).AutoLockManagers = locked;
+                        }
+
+                        if (run.Get(expiry) is { } validity)
+                        {
+                            (spec.CaConfig ??= new()).NodeCertExpiry = Duration.FromTimeSpan(validity);
+                        }
+
+                        if (run.Get(heartbeat) is { } period)
+                        {
+                            (spec.Dispatcher ??= new()).HeartbeatPeriod = Duration.FromTimeSpan(period);
+                        }
+
+                        if (run.Get(history) is { } entries)
+                        {
+                            (spec.Orchestration ??= new()).TaskHistoryRetentionLimit = entries;
+                        }
+
+                        if (run.Get(workers) is { } access)
+                        {
+                            SetWorkerClients(spec.Annotations ??= new Annotations(), access);
+                        }
+
+                        Driver? log = SpecFlags.LogDriver(run.Get(driver), run.Get(options), spec.TaskDefaults?.LogDriver);
+                        (spec.TaskDefaults ??= new()).LogDriver = log;
+                    },
+                    rotation,
+                    run.Cancellation);
+                run.Output.WriteLine(updated.Id);
+                JoinTokens tokens = updated.RootCa?.JoinTokens ?? new JoinTokens();
+                if (rotation.WorkerJoinToken)
+                {
+                    run.Output.WriteLine($"Join token of workers: {tokens.Worker}");
+                }
+
+                if (rotation.ManagerJoinToken)
+                {
+                    run.Output.WriteLine($"Join token of managers: {tokens.Manager}");
+                }
+
+                if ((run.Get(autolock) == true || run.Get(rotateKey)) && await run.Client.Clusters.GetUnlockKeyAsync(run.Cancellation) is { } key)
+                {
+                    run.Output.WriteLine($"Unlock key: {key.Text}");
+                    run.Output.WriteLine("Store this key outside the cluster. Each start of a manager needs it.");
+                }
+            });
+    }
+}

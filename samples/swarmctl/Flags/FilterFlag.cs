@@ -1,0 +1,115 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>
+/// The flag --filter of lists, with the rules of docker: an object must match one value of each key. For labels, it must match all values.
+/// </summary>
+internal sealed class FilterFlag
+{
+    /// <summary>The key for objects with a label.</summary>
+    public const string Label = "label";
+
+    /// <summary>The key for objects without a label, as in <c>label!=KEY</c>.</summary>
+    public const string NoLabel = "label!";
+
+    // The key for objects that were created before a time.
+    private const string Until = "until";
+
+    private static readonly string[] _allMatch = [Label, NoLabel, "node.label"];
+
+    private static readonly string[] _common = ["id", "name", Label];
+
+    /// <summary>Creates the flag.</summary>
+    /// <param name="examples">Examples for the help.</param>
+    /// <param name="keys">The valid keys.</param>
+    /// <param name="values">The valid values of keys that have only a few. Default: null, which accepts each value.</param>
+    public FilterFlag(string examples, IReadOnlyCollection<string> keys, IReadOnlyDictionary<string, string[]>? values = null)
+    {
+        Option = Flag.Many<(string Key, string Value)>("--filter", "Show only matching objects: " + examples, "KEY=VALUE", text =>
+        {
+            int separator = text.IndexOf('=', StringComparison.Ordinal);
+            string key = separator < 0 ? text : text[..separator];
+            Cli.Require(separator > 0 && keys.Contains(key), $"use KEY=VALUE with one of the keys {string.Join(", ", keys)}");
+            string value = text[(separator + 1)..];
+            if (values is not null && values.TryGetValue(key, out string[]? valid))
+            {
+                Cli.Require(valid.Contains(value, StringComparer.OrdinalIgnoreCase), $"use {key} with one of the values {string.Join(", ", valid)}");
+            }
+
+            if (key == Until)
+            {
+                _ = LogStart.Parse(value); // Reports a mistake before the command changes anything.
+            }
+
+            return [(key, value)];
+        });
+        Option.Aliases.Add("-f");
+        Option.CompletionSources.Add([.. keys.Select(static k => k + "=")]);
+    }
+
+    /// <summary>Creates the flag for objects that have only an id, a name and labels, and some other keys.</summary>
+    /// <param name="examples">Examples for the other keys, each with a comma and a space after it.</param>
+    /// <param name="keys">The other keys.</param>
+    /// <returns>The flag.</returns>
+    public static FilterFlag ForObjects(string examples = "", params string[] keys) =>
+        new(examples + "name=web, label=KEY=VALUE or id=ID", [.. _common, .. keys]);
+
+    /// <summary>Creates the flag for <c>prune</c> commands. There, -f is the short name of --force, as in docker.</summary>
+    /// <returns>The flag, with the keys <see cref="Label"/>, <see cref="NoLabel"/> and <c>until</c>.</returns>
+    public static FilterFlag ForPrune()
+    {
+        const string Examples = "label=KEY=VALUE, label!=KEY or until=24h";
+        var flag = new FilterFlag(Examples, [Label, NoLabel, Until]);
+        flag.Option.Description = "Remove only matching objects: " + Examples;
+        flag.Option.Aliases.Remove("-f");
+        return flag;
+    }
+
+    /// <summary>Gets the values of a filter for an enum.</summary>
+    /// <typeparam name="T">The enum.</typeparam>
+    /// <returns>The names in lower case, in the order of their numbers.</returns>
+    public static string[] ValuesOf<T>()
+        where T : struct, Enum => Array.ConvertAll(Enum.GetValues<T>(), static v => Wire.Name(v).ToLowerInvariant());
+
+    /// <summary>Gets the option for the parser.</summary>
+    public Option<(string Key, string Value)[]> Option { get; }
+
+    /// <summary>Checks whether an object has a label.</summary>
+    /// <param name="labels">The labels of the object. Null for none.</param>
+    /// <param name="filter">KEY, or KEY=VALUE.</param>
+    /// <returns>True if the label exists and has the value.</returns>
+    public static bool HasLabel(IDictionary<string, string>? labels, string filter)
+    {
+        (string key, string value) = SpecText.ParsePair(filter);
+        return labels is not null && labels.TryGetValue(key, out string? actual)
+            && (!filter.Contains('=', StringComparison.Ordinal) || actual == value);
+    }
+
+    /// <summary>Checks whether an object matches all filters of the user.</summary>
+    /// <param name="run">The run of the command.</param>
+    /// <param name="o">The object.</param>
+    /// <param name="matches">Checks a filter for one of the other keys. Default: null, which means that there are none.</param>
+    /// <returns>True if the object matches.</returns>
+    public bool Matches(Invocation run, IStoreObject o, Func<string, string, bool>? matches = null) =>
+        Matches(run, (key, value) => key switch
+        {
+            "id" => o.Id.StartsWith(value, StringComparison.Ordinal),
+            "name" => ObjectNaming.GetName(o).StartsWith(value, StringComparison.Ordinal),
+            Label => HasLabel(o.GetAnnotations()?.Labels, value),
+            _ => matches?.Invoke(key, value) == true,
+        });
+
+    /// <summary>Checks whether an object matches all filters of the user.</summary>
+    /// <param name="run">The run of the command.</param>
+    /// <param name="matches">Checks one filter.</param>
+    /// <returns>True if the object matches.</returns>
+    public bool Matches(Invocation run, Func<string, string, bool> matches) =>
+        (run.Get(Option) ?? []).GroupBy(static f => f.Key).All(group => _allMatch.Contains(group.Key)
+            ? group.All(f => matches(f.Key, f.Value))
+            : group.Any(f => matches(f.Key, f.Value)));
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
+using Availability = Swarm.Api.NodeSpec.Types.Availability;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl node …</c>.</summary>
+internal static class NodeCommands
+{
+    private static readonly Dictionary<string, Func<Node, string, bool>> _filters = new(StringComparer.Ordinal)
+    {
+        ["id"] = static (n, value) => n.Id.StartsWith(value, StringComparison.Ordinal),
+        ["name"] = static (n, value) => Names.NodeName(n).StartsWith(value, StringComparison.Ordinal),
+        ["role"] = static (n, value) => string.Equals(Wire.Name(n.Role), value, StringComparison.OrdinalIgnoreCase),
+        ["membership"] = static (n, value) =>
+            string.Equals(Wire.Name((n.Spec ?? new NodeSpec()).Membership), value, StringComparison.OrdinalIgnoreCase),
+        ["label"] = static (n, value) => FilterFlag.HasLabel(n.Description?.Engine?.Labels, value),
+        ["node.label"] = static (n, value) => FilterFlag.HasLabel(n.Spec?.Annotations?.Labels, value),
+    };
+
+    private static readonly Dictionary<string, string[]> _filterValues = new(StringComparer.Ordinal)
+    {
+        ["role"] = FilterFlag.ValuesOf<NodeRole>(),
+        ["membership"] = FilterFlag.ValuesOf<NodeSpec.Types.Membership>(),
+    };
+
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup(
+        "node",
+        "Node management",
+        Change(cli, "activate", "Activate nodes, so that they can receive tasks", static s => s.Availability = Availability.Active),
+        Change(cli, "demote", "Demote nodes from managers to workers", static s => s.DesiredRole = NodeRole.Worker),
+        Change(cli, "drain", "Drain nodes: their tasks move to other nodes", static s => s.Availability = Availability.Drain),
+        Inspect(cli),
+        List(cli),
+        LogsCommand.ForNodes(cli),
+        Change(cli, "pause", "Pause nodes: they keep their tasks and receive no new ones", static s => s.Availability = Availability.Pause),
+        Change(cli, "promote", "Promote nodes to managers", static s => s.DesiredRole = NodeRole.Manager),
+        PsCommand.ForNodes(cli),
+        Remove(cli),
+        Update(cli));
+
+    private static Command Change(Cli cli, string name, string description, Action<NodeSpec> change)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
+        return cli.CreateCommand(name, description, [ids], run => run.ForEachAsync(ids, async id =>
+        {
+            Node node = await NodeReference.ResolveAsync(run, id);
+            await run.Client.Nodes.UpdateAsync(node.Id, change, run.Cancellation);
+        }));
+    }
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
+        Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Inspect nodes", [ids, all, .. format.Symbols], run => format.PrintEachAsync(
+            run,
+            ids,
+            id => NodeReference.ResolveAsync(run, id),
+            node => PrintAsync(run, node, run.Get(all))));
+    }
+
+    private static async Task PrintAsync(Invocation run, Node node, bool all)
+    {
+        Names names = await run.ReadNamesAsync();
+        IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(new() { NodeIds = { node.Id } }, run.Cancellation);
+        NodeFields.Of(node).WriteTo(run.Output);
+        ApiTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
+        if (shown.Length > 0)
+        {
+            run.Output.WriteLine();
+            TaskTables.Inspect(shown, tasks, names, run.Now).WriteTo(run.Output);
+        }
+    }
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        var filter = new FilterFlag("name=node-1, role=manager, membership=accepted, node.label=KEY=VALUE or id=ID", _filters.Keys, _filterValues);
+        return cli.CreateCommand("ls", "List nodes", [filter.Option, .. flags.Symbols], async run =>
+        {
+            IReadOnlyList<Node> all = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
+            Node[] nodes = Names.Sort(all.Where(n => filter.Matches(run, (key, value) => _filters[key](n, value))), Names.NodeName);
+            run.PrintList(flags, nodes, static n => n.Id, () => Table(nodes, NodeHostnames.FindReplaced(all)));
+        });
+    }
+
+    // The table has a column for problems only if a node has reported one, and a column for versions only during an upgrade.
+    private static TextTable Table(IReadOnlyList<Node> nodes, IReadOnlyDictionary<string, string> replaced)
+    {
+        string[] versions = [.. nodes.Select(static n => n.GetVersion())];
+        string[] problems = [.. nodes.Select(n => replaced.GetValueOrDefault(n.Id) ?? n.GetProblem())];
+        TextTable table = TextTable.Of(
+                nodes,
+                ("ID", static n => n.Id),
+                ("Name", Names.NodeName),
+                ("Membership", static n => Wire.Name(n.Spec?.Membership ?? default)),
+                ("Status", static n => Wire.Name(n.Status?.State ?? NodeStatus.Types.State.Unknown)),
+                ("Availability", static n => Wire.Name(n.Spec?.Availability ?? default)),
+                ("Manager Status", static n => NodeFields.GetManagerStatus(n) + (n.ManagerStatus is { Leader: true } ? " *" : "")))
+            .AddColumn("Version", versions, isShown: versions.Where(static v => v.Length > 0).Distinct(StringComparer.Ordinal).Count() > 1)
+            .AddHidden("Hostname", nodes.Select(static n => n.Description?.Hostname ?? ""))
+            .AddHidden("Role", nodes.Select(static n => Wire.Name(n.Role)))
+            .AddHidden("Address", nodes.Select(static n => n.Status?.Addr ?? ""))
+            .AddHidden("Engine Version", nodes.Select(static n => n.Description?.Engine?.EngineVersion ?? ""));
+        return problems.Any(static p => p.Length > 0) ? table.AddColumn("Problem", problems) : table;
+    }
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("node", help: NodeReference.SelfHelp);
+        Option<bool> force = new("--force", "-f")
+        {
+            Description = "Force removal of a node that is not down. Its tasks continue on that machine until you stop swarmd there",
+        };
+        return cli.CreateCommand("remove", "Remove nodes", [ids, force], run => run.ForEachAsync(ids, async id =>
+        {
+            Node node = await NodeReference.ResolveAsync(run, id);
+            await run.Client.Nodes.RemoveAsync(node.Id, run.Get(force), run.Cancellation);
+            run.Output.WriteLine(id);
+        }));
+    }
+
+    private static Command Update(Cli cli)
+    {
+        Argument<string> id = ObjectArguments.Id("node", help: NodeReference.SelfHelp);
+        var label = new EditFlags(Flag.Pairs, "--label", "node labels", EditFlags.KeyOf);
+        Option<string?> availability = Flag.OneOf(
+            "--availability", "active, pause (no new tasks) or drain (no tasks)", "active", "pause", "drain");
+        Option<string?> role = Flag.OneOf("--role", "worker or manager", "worker", "manager");
+        return cli.CreateCommand("update", "Update a node", [id, label.Replace, .. label.Edits, availability, role], async run =>
+        {
+            Node node = await NodeReference.ResolveAsync(run, run.Get(id));
+            await run.Client.Nodes.UpdateAsync(
+                node.Id,
+                spec =>
+                {
+                    label.Apply(run.Result, (spec.Annotations ??= new Annotations()).Labels);
+                    spec.Availability = run.Result.GetWord<Availability>(availability) ?? spec.Availability;
+                    spec.DesiredRole = run.Result.GetWord<NodeRole>(role) ?? spec.DesiredRole;
+                },
+                run.Cancellation);
+        });
+    }
+}

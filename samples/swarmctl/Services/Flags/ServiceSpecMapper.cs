@@ -1,0 +1,132 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Specs;
+using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>
+/// Converts flags to a service spec, without a connection to the cluster. The spec contains the names of secrets, configs and networks. The
+/// client replaces them by ids.
+/// </summary>
+/// <param name="flags">The flags.</param>
+/// <param name="result">The parsed command line.</param>
+internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
+{
+    private const string SettingPrefix = "swarm.ext.v1.";
+
+    /// <summary>Gets the ids of networks by their names, to change the networks of an existing service. Default: none.</summary>
+    public IReadOnlyDictionary<string, string> NetworkIds { get; init; } = new Dictionary<string, string>(StringComparer.Ordinal);
+
+    /// <summary>Gets the ids of the secrets and configs that an existing process no longer uses. Default: none.</summary>
+    public IReadOnlySet<string> RemovedIds { get; init; } = new HashSet<string>(StringComparer.Ordinal);
+
+    /// <summary>Creates a new spec.</summary>
+    /// <returns>The spec.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">A flag is missing, or two flags exclude each other.</exception>
+    public ServiceSpec Create()
+    {
+        bool process = result.GetValue(flags.Runtime) == "process";
+        bool image = result.GetValue(flags.Image) is { Length: > 0 };
+        Cli.Require(!(process && result.IsSet(flags.Image)), "use --image or --runtime process, not both");
+        Cli.Require(
+            result.GetValue(flags.Name) is { Length: > 0 } && (image || process),
+            "--name and --image are mandatory (for processes: --name, --runtime process and --command)");
+        Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process needs --command");
+        var spec = new ServiceSpec { Annotations = new Annotations(), Task = new TaskSpec() };
+        new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), result.GetValue(flags.Replicas) ?? 1);
+        if (process)
+        {
+            spec.Task.Generic = new GenericRuntimeSpec { Kind = RuntimeNames.Process };
+        }
+        else
+        {
+            spec.Task.Container = new ContainerSpec();
+        }
+
+        Apply(spec);
+        return spec;
+    }
+
+    /// <summary>Changes a spec as the flags say. Fields without a flag keep their values.</summary>
+    /// <param name="spec">The spec.</param>
+    /// <exception cref="Swarm.Core.SwarmException">Two flags exclude each other, or the service does not support a flag.</exception>
+    public void Apply(ServiceSpec spec)
+    {
+        spec.Annotations ??= new Annotations();
+        spec.Task ??= new TaskSpec();
+        spec.Annotations.Name = result.GetValue(flags.Name) ?? spec.Annotations.Name;
+        Labels(spec.Annotations);
+        flags.Placement.ApplyLabels(result, new ServiceBuilder(spec));
+        if (result.GetValue(flags.StopDelay) is { } delay)
+        {
+            Cli.Require(delay >= TimeSpan.Zero && delay <= StopDelay.Max, "--stop-delay must be from 0s to 5m");
+            new ServiceBuilder(spec).StopDelay(delay);
+        }
+
+        flags.Start.Apply(result, spec);
+        flags.Versions.Apply(
+            result, spec.Annotations, result.GetValue(flags.RemoveSecret) ?? [], result.GetValue(flags.RemoveConfig) ?? []);
+        if (result.GetValue(flags.Replicas) is { } replicas)
+        {
+            Cli.Require(TrySetReplicas(spec, replicas), "--replicas can only be specified in --mode replicated or replicated-job");
+        }
+
+        flags.Job.Apply(result, spec);
+        new WorkMapper(flags, result, RemovedIds).Apply(spec);
+        Task(spec.Task);
+        flags.Publish.Apply(result, spec);
+        spec.Update = flags.Update.Apply(result, spec.Update);
+        spec.Rollback = flags.Rollback.Apply(result, spec.Rollback);
+    }
+
+    /// <summary>Sets the number of replicas, or the number of tasks that a job must complete. Returns false for the global modes.</summary>
+    public static bool TrySetReplicas(ServiceSpec spec, ulong replicas)
+    {
+        spec.Replicated?.Replicas = replicas;
+        spec.ReplicatedJob?.TotalCompletions = replicas;
+        return spec.Replicated is not null || spec.ReplicatedJob is not null;
+    }
+
+    // Settings that SwarmKit does not have are labels, too. A user who replaces the labels does not mean them.
+    private void Labels(Annotations annotations)
+    {
+        KeyValuePair<string, string>[] settings =
+            [.. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal))];
+        flags.Label.Apply(result, annotations.Labels);
+        foreach ((string key, string value) in result.IsSet(flags.Label.Replace) ? settings : [])
+        {
+            annotations.Labels.TryAdd(key, value);
+        }
+    }
+
+    private void Task(TaskSpec spec)
+    {
+        flags.Resources.Apply(result, spec);
+        flags.Placement.Apply(result, spec);
+        Restart(spec);
+        spec.LogDriver = SpecFlags.LogDriver(result.GetValue(flags.LogDriver), result.GetValue(flags.LogOpt), spec.LogDriver);
+        flags.Network.Apply(result, spec, NetworkIds);
+        if (result.GetValue(flags.Force))
+        {
+            spec.ForceUpdate++;
+        }
+    }
+
+    private void Restart(TaskSpec spec)
+    {
+        if (!Array.Exists<Option>([flags.RestartCondition, flags.RestartDelay, flags.RestartMaxAttempts, flags.RestartWindow], result.IsSet))
+        {
+            return;
+        }
+
+        RestartPolicy policy = spec.Restart ??= new RestartPolicy { Condition = Condition.Any };
+        policy.Condition = result.GetWord<Condition>(flags.RestartCondition) ?? policy.Condition;
+        policy.Delay = result.GetDuration(flags.RestartDelay) ?? policy.Delay;
+        policy.MaxAttempts = result.GetValue(flags.RestartMaxAttempts) ?? policy.MaxAttempts;
+        policy.Window = result.GetDuration(flags.RestartWindow) ?? policy.Window;
+    }
+}

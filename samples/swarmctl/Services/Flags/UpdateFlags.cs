@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+using Swarm.Specs;
+using Option = System.CommandLine.Option;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The flags that configure an update or a rollback.</summary>
+/// <param name="prefix">"update" or "rollback".</param>
+internal sealed class UpdateFlags(string prefix)
+{
+    private readonly Option<ulong?> _parallelism = Flag.Number(
+        $"--{prefix}-parallelism", $"Number of tasks that {WithArticle(prefix)} replaces at the same time (0 for all; default 1)");
+
+    private readonly Option<TimeSpan?> _delay = Flag.Duration(
+        $"--{prefix}-delay", $"Delay between steps of {WithArticle(prefix)} (default 0s)");
+
+    private readonly Option<TimeSpan?> _monitor = Flag.Duration(
+        $"--{prefix}-monitor", $"Time in which the failure of a new task counts as a failure of the {prefix} (default 5s)");
+
+    private readonly Option<float?> _maxFailureRatio = Flag.Value(
+        $"--{prefix}-max-failure-ratio",
+        $"Ratio of tasks that can fail in {WithArticle(prefix)}, from 0 (default) to 1",
+        "ratio",
+        SpecText.ParseRatio);
+
+    // SwarmKit and Docker use different names for this flag.
+    private readonly Option<string?> _onFailure = Flag.OneOf(
+        $"--{prefix}-on-failure", $"Action if {WithArticle(prefix)} fails: pause (default), continue or rollback", "pause", "continue", "rollback")
+        .WithAlias($"--{prefix}-failure-action");
+
+    private readonly Option<string?> _order = Flag.OneOf(
+        $"--{prefix}-order", "Order of the old and the new task: stop-first (default) or start-first", "stop-first", "start-first");
+
+    /// <summary>Gets all flags of this class.</summary>
+    public IEnumerable<Option> All => [_parallelism, _delay, _monitor, _maxFailureRatio, _onFailure, _order];
+
+    /// <summary>Changes a configuration as the flags say.</summary>
+    /// <param name="result">The parsed command line.</param>
+    /// <param name="current">The current configuration; null for none.</param>
+    /// <returns>The new configuration; null if there was none and the user set no flag.</returns>
+    public UpdateConfig? Apply(ParseResult result, UpdateConfig? current)
+    {
+        if (!All.Any(result.IsSet))
+        {
+            return current;
+        }
+
+        UpdateConfig config = current?.Clone() ?? new UpdateConfig { Parallelism = 1 };
+        config.Parallelism = result.GetValue(_parallelism) ?? config.Parallelism;
+        config.Delay = result.GetDuration(_delay) ?? config.Delay;
+        config.Monitor = result.GetDuration(_monitor) ?? config.Monitor;
+        config.MaxFailureRatio = result.GetValue(_maxFailureRatio) ?? config.MaxFailureRatio;
+        config.FailureAction = result.GetWord<UpdateConfig.Types.FailureAction>(_onFailure) ?? config.FailureAction;
+        config.Order = result.GetWord<UpdateConfig.Types.UpdateOrder>(_order) ?? config.Order;
+        return config;
+    }
+
+    private static string WithArticle(string prefix) => prefix == "update" ? "an update" : $"a {prefix}";
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Specs;
+using Option = System.CommandLine.Option;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>Converts flags to the container or the process of a task.</summary>
+/// <param name="flags">The flags.</param>
+/// <param name="result">The parsed command line.</param>
+/// <param name="removedIds">The ids of the secrets and configs that a process no longer uses. Containers refer to them by name.</param>
+internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOnlySet<string> removedIds)
+{
+    /// <summary>Changes a task spec as the flags say.</summary>
+    /// <param name="service">The spec. Its runtime must be set.</param>
+    public void Apply(ServiceSpec service)
+    {
+        TaskSpec spec = service.Task;
+        if (spec.Container is { } container)
+        {
+            new ServiceBuilder(service).Container(builder => Container(container, builder));
+            SetSecretsAndConfigs(container);
+            return;
+        }
+
+        Option? unsupported = flags.ContainerOnly.FirstOrDefault(result.IsSet) ?? (result.IsSet(flags.Image) ? flags.Image : null);
+        Cli.Require(unsupported is null, $"{unsupported?.Name} works only for containers, but this service does not run containers");
+        if (spec.Generic is { Kind: RuntimeNames.Process } generic)
+        {
+            ProcessSpec process = TaskWork.GetProcess(spec) ?? new ProcessSpec();
+            Process(process);
+            generic.Payload = Any.Pack(process);
+        }
+
+        SetReferences(spec);
+    }
+
+    private void Process(ProcessSpec process)
+    {
+        string[] command = result.GetValue(flags.Command) ?? [];
+        process.Command = command.FirstOrDefault() ?? process.Command;
+        if (command.Length > 1 || result.IsSet(flags.Args))
+        {
+            // If --command has several words, the first is the program and the others are arguments.
+            SpecFlags.Replace(process.Args, [.. command.Skip(1), .. result.GetValue(flags.Args) ?? []]);
+        }
+
+        flags.Env.Apply(result, process.Env);
+        process.Dir = result.GetValue(flags.Dir) ?? process.Dir;
+        process.User = result.GetValue(flags.User) ?? process.User;
+        process.StopSignal = result.GetValue(flags.StopSignal) ?? process.StopSignal;
+        process.StopGracePeriod = result.GetDuration(flags.StopGracePeriod) ?? process.StopGracePeriod;
+        process.RunningWhenListening = result.GetValue(flags.RunningWhenListening) ?? process.RunningWhenListening;
+    }
+
+    private void Container(ContainerSpec container, ContainerBuilder builder)
+    {
+        Cli.Require(
+            !result.IsSet(flags.RunningWhenListening),
+            $"{flags.RunningWhenListening.Name} works only for processes: for containers, use a health check");
+        Cli.Require(
+            !result.IsSet(flags.ClusterVolume),
+            $"{flags.ClusterVolume.Name} works only for processes: for containers, use --mount type=cluster,source=NAME,target=PATH");
+        container.Image = result.GetValue(flags.Image) ?? container.Image;
+        container.Hostname = result.GetValue(flags.Hostname) ?? container.Hostname;
+        container.Dir = result.GetValue(flags.Dir) ?? container.Dir;
+        container.User = result.GetValue(flags.User) ?? container.User;
+        container.StopSignal = result.GetValue(flags.StopSignal) ?? container.StopSignal;
+        container.StopGracePeriod = result.GetDuration(flags.StopGracePeriod) ?? container.StopGracePeriod;
+        container.Init = result.GetValue(flags.Init) ?? container.Init;
+        container.Tty = result.GetValue(flags.Tty) ?? container.Tty;
+        container.OpenStdin = result.GetValue(flags.OpenStdin) ?? container.OpenStdin;
+        Cli.Require(!(result.IsSet(flags.Command) && result.IsSet(flags.Entrypoint)), "use --command or --entrypoint, not both");
+        ReplaceIfSet(container.Command, flags.Command);
+        ReplaceIfSet(container.Command, flags.Entrypoint);
+        ReplaceIfSet(container.Args, flags.Args);
+        flags.Env.Apply(result, container.Env);
+        SetLimits(container);
+        Array.ForEach(result.GetValue(flags.AddCapability) ?? [], name => builder.AddCapability(name));
+        Array.ForEach(result.GetValue(flags.RemoveCapability) ?? [], name => builder.DropCapability(name));
+
+        SetMounts(container);
+        flags.Container.Apply(result, container);
+    }
+
+    private void SetLimits(ContainerSpec container)
+    {
+        if (result.IsSet(flags.Ulimit))
+        {
+            SpecFlags.Replace(container.Ulimits, result.GetValue(flags.Ulimit)!.Select(static u => u.Clone()));
+        }
+
+        SpecFlags.Edit(container.Ulimits, result.GetValue(flags.RemoveUlimit), result.GetValue(flags.AddUlimit), static u => u.Name);
+    }
+
+    // A new mount replaces an existing mount with the same target.
+    private void SetMounts(ContainerSpec container)
+    {
+        Mount[] mounts =
+        [
+            .. result.GetValue(flags.Bind) ?? [], .. result.GetValue(flags.Volume) ?? [],
+            .. result.GetValue(flags.Npipe) ?? [], .. result.GetValue(flags.Tmpfs) ?? [],
+            .. result.GetValue(flags.Mount) ?? [],
+        ];
+        SpecFlags.Edit(container.Mounts, result.GetValue(flags.Container.RemoveMount), mounts, static m => m.Target);
+    }
+
+    private void SetSecretsAndConfigs(ContainerSpec container)
+    {
+        foreach (string name in result.GetValue(flags.RemoveSecret) ?? [])
+        {
+            SpecFlags.Replace(container.Secrets, [.. container.Secrets.Where(s => !DataVersion.HasNameOf(s.SecretName, name))]);
+        }
+
+        foreach (string name in result.GetValue(flags.RemoveConfig) ?? [])
+        {
+            SpecFlags.Replace(container.Configs, [.. container.Configs.Where(c => !DataVersion.HasNameOf(c.ConfigName, name))]);
+        }
+
+        container.Secrets.AddRange(
+            Files(flags.Secret, flags.AddSecret).Select(static f => new SecretReference { SecretName = f.Name, File = f.ToTarget() }));
+
+        container.Configs.AddRange(
+            Files(flags.Config, flags.AddConfig).Select(static f => new ConfigReference { ConfigName = f.Name, File = f.ToTarget() }));
+    }
+
+    // Only containers have secret and config references with a target. Other tasks use resource references. The client replaces the names
+    // by ids.
+    private void SetReferences(TaskSpec spec)
+    {
+        if (result.IsSet(flags.ClusterVolume))
+        {
+            IEnumerable<ResourceReference> volumes = result.GetValue(flags.ClusterVolume)!
+                .Select(static name => new ResourceReference { ResourceId = name, ResourceType = ResourceType.Volume });
+            SpecFlags.Replace(
+                spec.ResourceReferences, [.. spec.ResourceReferences.Where(static r => r.ResourceType != ResourceType.Volume), .. volumes]);
+        }
+
+        if (removedIds.Count > 0)
+        {
+            SpecFlags.Replace(spec.ResourceReferences, [.. spec.ResourceReferences.Where(r => !removedIds.Contains(r.ResourceId))]);
+        }
+
+        FileReference[] secrets = [.. Files(flags.Secret, flags.AddSecret)];
+        FileReference[] configs = [.. Files(flags.Config, flags.AddConfig)];
+        string? name = secrets.Concat(configs).FirstOrDefault(static f => f.HasFile)?.Name;
+        Cli.Require(name is null, $"the file name, owner and mode of {name} work only for containers: use only the name {name}");
+        spec.ResourceReferences.AddRange(
+        [
+            .. secrets.Select(static f => new ResourceReference { ResourceId = f.Name, ResourceType = ResourceType.Secret }),
+            .. configs.Select(static f => new ResourceReference { ResourceId = f.Name, ResourceType = ResourceType.Config }),
+        ]);
+    }
+
+    private IEnumerable<FileReference> Files(Option<FileReference[]> first, Option<FileReference[]> second) =>
+        (result.GetValue(first) ?? []).Concat(result.GetValue(second) ?? []);
+
+    private void ReplaceIfSet(Google.Protobuf.Collections.RepeatedField<string> list, Option<string[]> option)
+    {
+        if (result.IsSet(option))
+        {
+            SpecFlags.Replace(list, result.GetValue(option)!);
+        }
+    }
+}

@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Compose;
+using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
+using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl service …</c>.</summary>
+internal static class ServiceCommands
+{
+    private static readonly Dictionary<string, string[]> _filterValues = new(StringComparer.Ordinal)
+    {
+        ["mode"] = ["replicated", "global", "replicated-job", "global-job"],
+    };
+
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup(
+        "service",
+        "Service management",
+        Create(cli),
+        HistoryCommands.Difference(cli),
+        HistoryCommands.History(cli),
+        Inspect(cli),
+        CreateList(cli, "ls", "List services", stack: null),
+        LogsCommand.ForServices(cli),
+        PsCommand.ForServices(cli),
+        RebalanceCommand.Build(cli),
+        Remove(cli),
+        RollbackCommand.Build(cli),
+        ScaleCommand.Build(cli),
+        Update(cli),
+        WhyCommand.ForServices(cli));
+
+    private static Command Create(Cli cli)
+    {
+        var flags = new ServiceFlags();
+        var wait = new WaitFlags();
+        Symbol[] symbols = [.. ImageArguments.Create(), .. DockerNames.AddTo(flags.ForCreate), .. wait.Symbols];
+        return cli.CreateCommand("create", "Create a service", symbols, async run =>
+        {
+            ServiceSpec spec = new ServiceSpecMapper(flags, run.Result).Create();
+            (await flags.Registry.PrepareAsync(run, spec.Task.Container?.Image, isNew: true))(spec);
+            Service service = await run.Client.Services.CreateAsync(spec, run.Cancellation);
+            run.Output.WriteLine(service.Id);
+            await wait.WaitAsync(run, service.Id);
+        });
+    }
+
+    private static Command Update(Cli cli)
+    {
+        Argument<string> id = ObjectArguments.Id("service");
+        var flags = new ServiceFlags();
+        var wait = new WaitFlags();
+        Option<bool> rollback = new("--rollback") { Description = "Restore the spec from before the last update" };
+
+        // Create and update share their flags.
+        const string Description = "Update a service. Values that you do not set stay the same: the defaults are only for new services";
+        Symbol[] symbols = [id, rollback, .. DockerNames.AddTo(flags.ForUpdate), .. wait.Symbols];
+        return cli.CreateCommand("update", Description, symbols, async run =>
+        {
+            Service service = await run.Client.Services.ResolveAsync(run.Get(id), run.Cancellation);
+            if (run.Get(rollback))
+            {
+                service = await run.Client.Services.RollBackAsync(service.Id, run.Cancellation);
+            }
+            else
+            {
+                var mapper = new ServiceSpecMapper(flags, run.Result)
+                {
+                    NetworkIds = await flags.Network.ResolveAsync(run),
+                    RemovedIds = service.Spec.Task?.Container is null ? await FindRemovedAsync(run, flags) : new HashSet<string>(),
+                };
+                string? image = run.Get(flags.Image);
+                Action<ServiceSpec> setImage = await flags.Registry.PrepareAsync(
+                    run, image ?? service.Spec.Task?.Container?.Image, isNew: image is not null);
+                bool hasChanged = await run.Client.Services.UpdateIfChangedAsync(service, spec =>
+                {
+                    mapper.Apply(spec);
+                    setImage(spec);
+                }, run.Cancellation);
+                if (!hasChanged)
+                {
+                    await run.Cli.Error.WriteLineAsync(
+                        $"Nothing to change: service {ObjectNaming.GetName(service)} already has these settings. "
+                            + "--force replaces its tasks anyway.");
+                }
+            }
+
+            run.Output.WriteLine(service.Id);
+            await wait.WaitAsync(run, service.Id);
+        });
+    }
+
+    // A process refers to its secrets and configs only by their ids. It can use any version.
+    private static async Task<HashSet<string>> FindRemovedAsync(Invocation run, ServiceFlags flags)
+    {
+        var ids = new HashSet<string>(StringComparer.Ordinal);
+        foreach (string name in run.Get(flags.RemoveSecret) ?? [])
+        {
+            ids.UnionWith((await run.Client.Secrets.ListVersionsAsync(name, run.Cancellation)).Select(static s => s.Id));
+        }
+
+        foreach (string name in run.Get(flags.RemoveConfig) ?? [])
+        {
+            ids.UnionWith((await run.Client.Configs.ListVersionsAsync(name, run.Cancellation)).Select(static c => c.Id));
+        }
+
+        return ids;
+    }
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("service");
+        Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Inspect services", [ids, all, .. format.Symbols], run => format.PrintEachAsync(
+            run,
+            ids,
+            id => run.Client.Services.ResolveAsync(id, run.Cancellation),
+            service => PrintAsync(run, service, run.Get(all))));
+    }
+
+    private static async Task PrintAsync(Invocation run, Service service, bool all)
+    {
+        IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
+        Names names = await run.ReadNamesAsync();
+        IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [service.Spec?.Task]);
+        ServiceStatus status = (await run.Client.Services.GetStatusesAsync([service.Id], run.Cancellation)).SingleOrDefault() ?? new ServiceStatus();
+        ServiceFields.Of(service, status, tasks, names, references, run.Now).WriteTo(run.Output);
+        ApiTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
+        if (shown.Length > 0)
+        {
+            run.Output.WriteLine();
+            TaskTables.Inspect(shown, tasks, names, run.Now).WriteTo(run.Output);
+        }
+    }
+
+    /// <summary>Creates the command that lists the services of a stack.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The command.</returns>
+    public static Command ListOfStack(Cli cli)
+    {
+        Argument<string> stack = new("stack") { Description = "Name of the stack" };
+        return CreateList(cli, "services", "List the services of a stack", stack);
+    }
+
+    private static Command CreateList(Cli cli, string name, string description, Argument<string>? stack)
+    {
+        var flags = new ListFlags();
+        var filter = new FilterFlag("name=web, mode=global, label=KEY=VALUE or id=ID", ["id", "name", "mode", FilterFlag.Label], _filterValues);
+        Symbol[] symbols = [.. stack is null ? Array.Empty<Symbol>() : [stack], filter.Option, .. flags.Symbols];
+        return cli.CreateCommand(name, description, symbols, async run =>
+        {
+            ListServicesRequest.Types.Filters? ofStack = stack is null ? null : new() { Labels = { [StackLabels.Namespace] = run.Get(stack) } };
+            IReadOnlyList<Service> all = await run.Client.Services.ListAsync(ofStack, run.Cancellation);
+            if (stack is not null && all.Count == 0)
+            {
+                await run.Cli.Error.WriteLineAsync($"Nothing found in stack: {run.Get(stack)}");
+                return;
+            }
+
+            Service[] services = Names.Sort(
+                all.Where(s => filter.Matches(run, s, (_, mode) => string.Equals(ModeOf(s), mode, StringComparison.OrdinalIgnoreCase))), ObjectNaming.GetName);
+            IReadOnlyList<ServiceStatus> statuses = run.Get(flags.Quiet)
+                ? []
+                : await run.Client.Services.GetStatusesAsync(services.Select(static s => s.Id), run.Cancellation);
+            run.PrintList(flags, services, static s => s.Id, () => Table(services, statuses));
+        });
+    }
+
+    // The table has a column for the mode only if a service is not replicated, and a column for ports only if a service publishes one. They
+    // are the last columns, because scripts read the columns by their numbers.
+    private static TextTable Table(IReadOnlyList<Service> services, IEnumerable<ServiceStatus> statuses)
+    {
+        Dictionary<string, ServiceStatus> byId = statuses.ToDictionary(static s => s.ServiceId);
+        return TextTable.Of(
+                services,
+                ("ID", static s => s.Id),
+                ("Name", ObjectNaming.GetName),
+                ("Image", static s => TaskWork.GetName(s.Spec?.Task)),
+                ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus())))
+            .AddColumn("Mode", services.Select(ModeOf), isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated))
+            .AddColumn("Ports", services.Select(PortsOf), isShown: services.Any(static s => PortsOf(s).Length > 0));
+    }
+
+    private static string PortsOf(Service service) => string.Join(", ", (service.Endpoint?.Ports ?? []).Select(TaskFields.Port));
+
+    // The names of docker: replicated, global, replicated-job and global-job.
+    private static string ModeOf(Service service) =>
+        Wire.Name(service.Spec?.ModeCase ?? ServiceSpec.ModeOneofCase.None).ToLowerInvariant().Replace('_', '-');
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("service");
+        return cli.CreateCommand("remove", "Remove services", [ids], run => run.ForEachAsync(ids, async id =>
+        {
+            await run.Client.Services.RemoveAsync((await run.Client.Services.ResolveAsync(id, run.Cancellation)).Id, run.Cancellation);
+            run.Output.WriteLine(id);
+        }));
+    }
+}

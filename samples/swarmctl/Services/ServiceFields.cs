@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
+using GoDuration = Swarm.Specs.GoDuration;
+using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
+using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The output of <c>inspect</c> for a service.</summary>
+internal static class ServiceFields
+{
+    /// <summary>Gets the fields of a service.</summary>
+    /// <param name="service">The service.</param>
+    /// <param name="status">The numbers of its tasks.</param>
+    /// <param name="tasks">The tasks of the service, including ended tasks.</param>
+    /// <param name="names">The names of nodes.</param>
+    /// <param name="references">The names of the secrets, configs and volumes of processes, by id.</param>
+    /// <param name="now">The current time.</param>
+    /// <returns>The fields.</returns>
+    public static FieldList Of(
+        Service service,
+        ServiceStatus status,
+        IReadOnlyCollection<ApiTask> tasks,
+        Names names,
+        IReadOnlyDictionary<string, string> references,
+        DateTimeOffset now)
+    {
+        var fields = new FieldList();
+        fields.Add("ID", service.Id);
+        fields.Add("Name", service.Spec?.Annotations?.Name ?? "");
+        fields.AddLabels("Labels", "  ", service.Spec?.Annotations?.Labels);
+        fields.Add("Replicas", Replicas(service, status));
+        fields.AddIfSet("Start After", string.Join(", ", StartOrder.GetServices(service.Spec?.Annotations)));
+        JobFields.Add(fields, service, now);
+        if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)
+        {
+            fields.AddHeading("Update Status");
+            fields.Add(" State", Wire.Name(update.State));
+            fields.AddIfSet(" Started", Human.Ago(update.StartedAt, now));
+            fields.AddIfSet(" Completed", Human.Ago(update.CompletedAt, now));
+            fields.AddIfSet(" Message", update.Message);
+        }
+
+        CrashLoops(fields, tasks, names, now);
+        LastError(fields, tasks, names, now);
+        PolicyFields.Add(fields, "Update Config", service.Spec?.Update);
+        PolicyFields.Add(fields, "Rollback Config", service.Spec?.Rollback);
+        fields.AddHeading("Template");
+        WorkFields.Add(fields, service.Spec?.Task, references, " ");
+        IEnumerable<PortConfig> ports = service.Endpoint is { Ports.Count: > 0 } endpoint
+            ? endpoint.Ports
+            : service.Spec?.Endpoint?.Ports ?? Enumerable.Empty<PortConfig>();
+        fields.AddIfSet("Ports", string.Join(", ", ports.Select(p => TaskFields.Port(p) + PortOptions(service, p))));
+        fields.AddIfSet("Networks", string.Join(", ", (service.Spec?.Task?.Networks ?? []).Select(n => NetworkText(n, names))));
+        fields.AddIfSet("Endpoint Mode", service.Spec?.Endpoint?.Mode == EndpointSpec.Types.ResolutionMode.Dnsrr ? "DNSRR" : "");
+        return fields;
+    }
+
+    private static string PortOptions(Service service, PortConfig port) =>
+        PublishOptions.Get(service.Spec?.Annotations, port).ToString() is { Length: > 0 } options ? $" ({options})" : "";
+
+    private static string NetworkText(NetworkAttachmentConfig network, Names names) =>
+        names.Network(network.Target) + (network.Aliases.Count > 0 ? $" (alias {string.Join(", ", network.Aliases)})" : "");
+
+    // One line for each task that was restarted several times in a row.
+    private static void CrashLoops(FieldList fields, IEnumerable<ApiTask> tasks, Names names, DateTimeOffset now)
+    {
+        foreach (ApiTask task in tasks.Where(t => RestartBackoff.IsCrashLoop(t, now)))
+        {
+            string restarts = string.Create(CultureInfo.InvariantCulture, $"{RestartBackoff.GetRestarts(task)} restarts in a row");
+            DateTimeOffset start = (task.Meta?.CreatedAt.ToTime() ?? now) + RestartBackoff.GetDelay(task);
+            string next = task.DesiredState < TaskState.Running && start > now
+                ? ", next start in " + GoDuration.Format(TimeSpan.FromSeconds(Math.Ceiling((start - now).TotalSeconds)))
+                : "";
+            fields.Add("Crash Loop", $"{PsTable.NameOf(task, names)}: {restarts}{next}");
+        }
+    }
+
+    private static void LastError(FieldList fields, IEnumerable<ApiTask> tasks, Names names, DateTimeOffset now)
+    {
+        ApiTask? last = tasks.Where(static t => TaskReasons.Of(t).Length > 0).MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
+        if (last is not null)
+        {
+            fields.AddHeading("Last Error");
+            fields.Add(" Task", last.Id);
+            fields.AddIfSet(" Node", names.Node(last.NodeId));
+            fields.Add(" State", TaskTables.LastState(last, now));
+            fields.Add(" Reason", TaskReasons.Of(last));
+        }
+    }
+
+    /// <summary>
+    /// Formats the number of running and desired tasks, for example "3/5". For a job, the text has the numbers of completed and of all tasks.
+    /// </summary>
+    /// <param name="service">The service.</param>
+    /// <param name="status">The numbers of its tasks.</param>
+    /// <returns>The text.</returns>
+    public static string Replicas(Service service, ServiceStatus status) => service.Spec?.ModeCase switch
+    {
+        ServiceSpec.ModeOneofCase.ReplicatedJob =>
+            string.Create(CultureInfo.InvariantCulture, $"{status.CompletedTasks}/{service.Spec.ReplicatedJob.TotalCompletions} completed"),
+        ServiceSpec.ModeOneofCase.GlobalJob =>
+            string.Create(CultureInfo.InvariantCulture, $"{status.CompletedTasks}/{status.CompletedTasks + status.DesiredTasks} completed"),
+        _ => string.Create(CultureInfo.InvariantCulture, $"{status.RunningTasks}/{status.DesiredTasks}"),
+    };
+}

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Spectre.Console;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>
+/// The flags that wait for services. On a terminal, a command waits and redraws its progress, as <c>docker service</c> does. Elsewhere it
+/// waits only if the user requests it, as scripts for SwarmKit's tool expect. Then it prints a line for each change.
+/// </summary>
+internal sealed class WaitFlags
+{
+    private static readonly TimeSpan _stableFor = TimeSpan.FromSeconds(5);
+
+    private readonly Option<bool> _wait = new("--wait")
+    {
+        Description = "Show progress until the service matches its spec (default on a terminal)",
+    };
+
+    private readonly Option<bool?> _detach = new("--detach", "-d") { Description = "Do not wait for the service (default in scripts)" };
+
+    private readonly Option<bool> _quiet = new("--quiet", "-q") { Description = "Do not show progress while waiting" };
+
+    private readonly Option<TimeSpan?> _timeout = Flag.Duration("--wait-timeout", "Maximum time to wait (default 5m0s)");
+
+    /// <summary>Creates the flags.</summary>
+    public WaitFlags() => _detach.Validators.Add(result =>
+    {
+        if (result.GetValue(_detach) == true && result.GetValue(_wait))
+        {
+            result.AddError("use --wait or --detach, not both");
+        }
+    });
+
+    /// <summary>Gets all flags of this class.</summary>
+    public IEnumerable<Symbol> Symbols => [_wait, _detach, _quiet, _timeout];
+
+    /// <summary>Waits until services have converged, unless the command is detached.</summary>
+    /// <param name="run">The run of the command.</param>
+    /// <param name="serviceIds">The ids of the services.</param>
+    /// <returns>A task that completes when all services have converged.</returns>
+    /// <exception cref="SwarmException">A service did not converge in time, or its update failed.</exception>
+    public Task WaitAsync(Invocation run, params IReadOnlyCollection<string> serviceIds) => WaitAsync(run, serviceIds, static _ => false);
+
+    /// <summary>Waits until services have converged, unless the command is detached. The time limit is for all services together.</summary>
+    /// <param name="run">The run of the command.</param>
+    /// <param name="serviceIds">The ids of the services.</param>
+    /// <param name="isUnchanged">Gets whether the command has not changed a service. Then an earlier rollback is no error.</param>
+    /// <returns>A task that completes when all services have converged.</returns>
+    /// <exception cref="SwarmException">
+    /// A service did not converge in time, or its update failed. If there are several such services, the other errors were printed.
+    /// </exception>
+    public async Task WaitAsync(Invocation run, IReadOnlyCollection<string> serviceIds, Func<string, bool> isUnchanged)
+    {
+        if (!IsWaiting(run) || serviceIds.Count == 0)
+        {
+            return;
+        }
+
+        TimeSpan timeout = run.Get(_timeout) ?? new ServiceWaitOptions().Timeout;
+        Cli.Require(timeout > TimeSpan.Zero, "--wait-timeout must be more than 0s");
+        string[] ids = [.. serviceIds.Distinct(StringComparer.Ordinal)];
+        SwarmException?[] results;
+        try
+        {
+            // All waits start now, so they end after the same time limit.
+            results = await ReportAsync(run, ids, progress => Task.WhenAll(ids.Select(id => TryAsync(() => run.Client.Services.WaitAsync(
+                id,
+                new ServiceWaitOptions { Timeout = timeout, StableFor = _stableFor, AcceptsRollback = isUnchanged(id) },
+                progress,
+                run.Cancellation)))));
+            string[] converged = [.. ids.Where((_, index) => results[index] is null)];
+            results = [.. results, await TryAsync(() => WarnAboutPortsAsync(run, converged))];
+        }
+        catch (OperationCanceledException)
+        {
+            await run.Cli.Error.WriteLineAsync("The cluster continues in the background.");
+            throw;
+        }
+
+        SwarmException[] errors = [.. results.OfType<SwarmException>().DistinctBy(static e => e.Message)];
+        foreach (SwarmException error in errors.SkipLast(1))
+        {
+            await run.Cli.Error.WriteLineAsync("Error: " + error.Message);
+        }
+
+        if (errors.Length > 0)
+        {
+            throw errors[^1];
+        }
+    }
+
+    /// <summary>Formats the progress as one line.</summary>
+    /// <param name="progress">The progress of the service.</param>
+    /// <returns>The line.</returns>
+    internal static string Line(ServiceProgress progress)
+    {
+        string state = progress.Phase switch
+        {
+            ServicePhase.Converged => progress.Reason.Length == 0 ? "converged" : $"converged ({progress.Reason})",
+            ServicePhase.Paused => $"paused: {progress.Reason}",
+            ServicePhase.RolledBack => $"rolled back: {progress.Reason}",
+            ServicePhase.Stopped => $"stopped: {progress.Reason}",
+            _ => progress.Reason.Length == 0 ? "converging" : $"converging ({progress.Reason})",
+        };
+        if (progress.IsJob)
+        {
+            return $"{progress.Name}: {progress.Updated}/{progress.Desired} completed, {progress.Running} running"
+                + (progress.Phase != ServicePhase.Converged ? ", " + state : progress.Reason.Length > 0 ? ", " + progress.Reason : "");
+        }
+
+        string updated = progress.Updated == progress.Running ? "" : $"{progress.Updated}/{progress.Desired} updated, ";
+        return $"{progress.Name}: {updated}{progress.Running}/{progress.Desired} running, {state}";
+    }
+
+    private bool IsWaiting(Invocation run)
+    {
+        bool detach = run.Get(_detach) ?? !run.Cli.IsLive;
+        return run.Get(_wait) || !detach;
+    }
+
+    // One error does not end the work for the other services. So the user sees all problems at once.
+    private static async Task<SwarmException?> TryAsync(Func<Task> call)
+    {
+        try
+        {
+            await call();
+            return null;
+        }
+        catch (SwarmException e)
+        {
+            return e;
+        }
+    }
+
+    // The tasks run, but clients do not reach them.
+    private static async Task WarnAboutPortsAsync(Invocation run, string[] serviceIds)
+    {
+        foreach (string id in serviceIds)
+        {
+            foreach (string problem in await run.Client.Services.FindPortProblemsAsync(id, run.Cancellation))
+            {
+                await run.Cli.Error.WriteLineAsync($"Warning: {problem}.");
+            }
+        }
+    }
+
+    private Task<T> ReportAsync<T>(Invocation run, string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) =>
+        run.Get(_quiet) ? wait(null)
+        : run.Cli.IsLive ? LiveAsync(serviceIds, wait)
+        : wait(new Reporter<ServiceProgress>(p => run.Output.WriteLine(Line(p))));
+
+    private static Task<T> LiveAsync<T>(string[] serviceIds, Func<IProgress<ServiceProgress>?, Task<T>> wait) => AnsiConsole
+        .Progress()
+        .Columns(new SpinnerColumn(), new ProgressBarColumn(), new TaskDescriptionColumn { Alignment = Justify.Left })
+        .StartAsync(context =>
+        {
+            var bars = serviceIds.ToDictionary(static id => id, _ => context.AddTask("waiting"), StringComparer.Ordinal);
+            return wait(new Reporter<ServiceProgress>(p =>
+            {
+                ProgressTask bar = bars[p.ServiceId];
+                bar.MaxValue = Math.Max(p.Desired, 1);
+                bar.Value = p.Phase == ServicePhase.Converged ? bar.MaxValue : Math.Min(p.Updated, bar.MaxValue);
+                bar.Description = Markup.Escape(Line(p));
+            }));
+        });
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api;
+using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The output of <c>inspect</c> for a task.</summary>
+internal static class TaskFields
+{
+    /// <summary>Gets the fields of a task.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="names">The names of services and nodes.</param>
+    /// <param name="references">The names of the secrets, configs and volumes of a process, by id.</param>
+    /// <param name="now">The current time.</param>
+    /// <returns>The fields.</returns>
+    public static FieldList Of(ApiTask task, Names names, IReadOnlyDictionary<string, string> references, DateTimeOffset now)
+    {
+        var fields = new FieldList();
+        fields.Add("ID", task.Id);
+        fields.Add("Slot", task.Slot.ToString(CultureInfo.InvariantCulture));
+        fields.Add("Service", names.Service(task.ServiceId));
+        Status(fields, task, now);
+        fields.AddIfSet("Node", names.Node(task.NodeId));
+        fields.AddHeading("Spec");
+        WorkFields.Add(fields, task.Spec, references, " ");
+        fields.AddIfSet("Ports", string.Join(", ", Ports(task).Select(Port)));
+        fields.AddIfSet("Assigned", string.Join(", ", task.AssignedGenericResources.Select(static r => r.ToString())));
+        return fields;
+    }
+
+    /// <summary>Formats a port as "8080/tcp". If the port of the task is different, the text also contains this port.</summary>
+    /// <param name="port">The port.</param>
+    /// <returns>The text.</returns>
+    public static string Port(PortConfig port)
+    {
+        string protocol = port.Protocol.ToString().ToLowerInvariant();
+        uint outer = port.PublishedPort == 0 ? port.TargetPort : port.PublishedPort;
+        string text = string.Create(CultureInfo.InvariantCulture, $"{outer}/{protocol}");
+        return port.TargetPort == outer || port.TargetPort == 0
+            ? text
+            : string.Create(CultureInfo.InvariantCulture, $"{text} -> {port.TargetPort}");
+    }
+
+    // The ports that the node reports replace configured ports with the number 0, because the node selects a free port for these.
+    private static IEnumerable<PortConfig> Ports(ApiTask task)
+    {
+        PortConfig[] reported = [.. task.Status?.PortStatus?.Ports ?? Enumerable.Empty<PortConfig>()];
+        IEnumerable<PortConfig> configured = task.Endpoint?.Ports ?? Enumerable.Empty<PortConfig>();
+        return reported.Concat(configured.Where(g => !Array.Exists(reported, t => IsSamePort(t, g)))).Distinct();
+    }
+
+    private static bool IsSamePort(PortConfig reported, PortConfig configured) =>
+        configured is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: 0 }
+        && reported.TargetPort == configured.TargetPort && reported.Protocol == configured.Protocol;
+
+    private static void Status(FieldList fields, ApiTask task, DateTimeOffset now)
+    {
+        fields.AddHeading("Status");
+        fields.Add("  Desired State", Wire.Name(task.DesiredState));
+        fields.Add("  Last State", Wire.Name(task.ObservedState()));
+        fields.AddIfSet("  Since", Human.Ago(task.Status?.Timestamp, now));
+        fields.AddIfSet("  Message", task.Status?.Message);
+        fields.AddIfSet("  Error", task.Status?.Err);
+        if (task.Status?.Container is { } container)
+        {
+            fields.AddIfSet("  ContainerID", container.ContainerId);
+            fields.AddIfSet("  Pid", container.Pid == 0 ? "" : container.Pid.ToString(CultureInfo.InvariantCulture));
+            bool ended = task.ObservedState().IsTerminal();
+            fields.AddIfSet("  ExitCode", ended ? container.ExitCode.ToString(CultureInfo.InvariantCulture) : "");
+        }
+    }
+}

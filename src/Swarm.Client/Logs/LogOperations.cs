@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Client;
+
+/// <summary>Reads the output of tasks. Thread-safe.</summary>
+public sealed class LogOperations
+{
+    // Enough for about 200,000 lines.
+    private const long MaxSortedBytes = 64 * 1024 * 1024;
+
+    private readonly ApiCalls _calls;
+
+    internal LogOperations(ApiCalls calls) => _calls = calls;
+
+    /// <summary>
+    /// Reads log lines as nodes send them. The stream ends after the last line. With the option <c>follow</c>, it continues until all
+    /// selected tasks have ended and no other task will follow.
+    /// </summary>
+    /// <param name="selector">The ids of the services, tasks or nodes.</param>
+    /// <param name="options">The streams, follow, tail and since. Default: all existing lines of both streams.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <returns>
+    /// The log lines, each with its line break. A very long line has several messages. Only the last of them has a line break. The lines of
+    /// one task are in order. The lines of several tasks are mixed in the order of their arrival.
+    /// </returns>
+    /// <exception cref="Swarm.Core.SwarmException">The subscription was rejected or interrupted.</exception>
+    public async IAsyncEnumerable<LogMessage> ReadAsync(
+        LogSelector selector,
+        LogSubscriptionOptions? options = null,
+        [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        var request = new SubscribeLogsRequest { Selector = selector, Options = options ?? new LogSubscriptionOptions() };
+        using AsyncServerStreamingCall<SubscribeLogsMessage> call =
+            _calls.Logs.SubscribeLogs(request, cancellationToken: cancellationToken);
+        while (await ApiCalls.MoveNextAsync(call.ResponseStream, cancellationToken))
+        {
+            foreach (LogMessage message in call.ResponseStream.Current.Messages)
+            {
+                yield return message;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Reads log lines like <see cref="ReadAsync"/>, but sorts the lines of several tasks by time. Only logs of more than about 64 MiB can have
+    /// lines in a wrong order. With the option <c>follow</c>, the lines are not sorted, because they cannot wait for the end.
+    /// </summary>
+    /// <param name="selector">The ids of the services, tasks or nodes.</param>
+    /// <param name="options">The streams, follow, tail and since. Default: all existing lines of both streams.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <returns>The log lines.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The subscription was rejected or interrupted.</exception>
+    public IAsyncEnumerable<LogMessage> ReadSortedAsync(
+        LogSelector selector, LogSubscriptionOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        IAsyncEnumerable<LogMessage> messages = ReadAsync(selector, options, cancellationToken);
+        return options is { Follow: true } ? messages : LogSorter.SortAsync(messages, MaxSortedBytes);
+    }
+}

@@ -1,0 +1,361 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using static Swarm.Client.ApiCalls;
+using ApiTask = Swarm.Api.Objects.Task;
+using Filters = Swarm.Api.ListServicesRequest.Types.Filters;
+
+namespace Swarm.Client;
+
+/// <summary>
+/// Reads, changes and watches services. The specs can contain the names of secrets, configs and networks instead of their ids. Thread-safe.
+/// </summary>
+public sealed class ServiceOperations : ObjectOperations<Service, Filters>
+{
+    private readonly TaskOperations _tasks;
+    private readonly ServiceWaiter _waiter;
+    private readonly ReferenceResolver _references;
+
+    internal ServiceOperations(ApiCalls calls, TaskOperations tasks, TimeProvider time)
+        : base(calls, ObjectKind.Service)
+    {
+        _tasks = tasks;
+        _waiter = new ServiceWaiter(this, tasks, time);
+        _references = new ReferenceResolver(calls);
+    }
+
+    /// <summary>Gets a service. <see cref="ObjectOperations{T, TFilters}.ResolveAsync"/> also accepts a name.</summary>
+    /// <param name="id">The id of the service.</param>
+    /// <param name="insertDefaults">True to replace missing values in the spec with their defaults.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The service.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
+    public async Task<Service> GetAsync(string id, bool insertDefaults = false, CancellationToken cancellationToken = default)
+    {
+        var request = new GetServiceRequest { ServiceId = id, InsertDefaults = insertDefaults };
+        return (await CallAsync(Control.GetServiceAsync(request, cancellationToken: cancellationToken))).Service;
+    }
+
+    /// <summary>Gets a handle for an existing service. Use it to wait for the service, and to change or remove it.</summary>
+    /// <param name="reference">An id, a name or at least the first 4 characters of an id.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The handle.</returns>
+    /// <exception cref="SwarmException">No service matches, or more than one.</exception>
+    public async Task<ServiceHandle> GetHandleAsync(string reference, CancellationToken cancellationToken = default) =>
+        new(this, await ResolveAsync(reference, cancellationToken));
+
+    /// <summary>Creates a service.</summary>
+    /// <param name="spec">The spec of the service, for example from <see cref="Specs.Service.Replicated"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The service can still be created.</param>
+    /// <returns>A handle for the new service. Use it to wait until the service runs.</returns>
+    /// <exception cref="SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
+    public async Task<ServiceHandle> CreateAsync(ServiceSpec spec, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(spec);
+        var request = new CreateServiceRequest { Spec = await _references.ResolveAsync(spec, cancellationToken) };
+        return new ServiceHandle(
+            this, (await CallAsync(Control.CreateServiceAsync(request, cancellationToken: cancellationToken))).Service);
+    }
+
+    /// <summary>
+    /// Changes the spec of a service. If another client changes the service at the same time, the method reads it again and retries, up to
+    /// 20 times in total.
+    /// </summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A handle for the service with its new spec.</returns>
+    /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
+    public Task<ServiceHandle> UpdateAsync(string id, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        return UpdateAsync(
+            id,
+            spec =>
+            {
+                change(spec);
+                return spec;
+            },
+            cancellationToken);
+    }
+
+    /// <summary>
+    /// Replaces the spec of a service. If another client changes the service at the same time, the method reads it again and retries, up to
+    /// 20 times in total.
+    /// </summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="change">
+    /// Creates the new spec from the stored spec, for example with <see cref="Specs.Service.From"/>. It can be called more than once.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A handle for the service with its new spec.</returns>
+    /// <exception cref="SwarmException">The new spec is not valid, or the call failed.</exception>
+    public Task<ServiceHandle> UpdateAsync(
+        string id, Func<ServiceSpec, ServiceSpec> change, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        return ReadModifyWriteAsync(async () =>
+        {
+            Service service = await ResolveAsync(id, cancellationToken);
+            ServiceSpec spec = await _references.ResolveAsync(change(service.Spec.Clone()), cancellationToken);
+            return await SendUpdateAsync(
+                new UpdateServiceRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec }, cancellationToken);
+        });
+    }
+
+    /// <summary>
+    /// Changes a service, unless it already has the new spec. Managers store the spec before each update for a rollback. An update without a
+    /// change would replace it. Jobs and paused updates are always updated: as in Docker, this starts them again.
+    /// </summary>
+    /// <param name="service">The service as stored.</param>
+    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>False if there was nothing to change.</returns>
+    /// <exception cref="SwarmException">The new spec is not valid, or a call failed.</exception>
+    public async Task<bool> UpdateIfChangedAsync(Service service, Action<ServiceSpec> change, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(service);
+        ArgumentNullException.ThrowIfNull(change);
+        ServiceSpec desired = service.Spec.Clone();
+        change(desired);
+        bool isPaused = service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Paused or UpdateStatus.Types.UpdateState.RollbackPaused;
+        if (desired.Equals(service.Spec) && !service.IsJob() && !isPaused)
+        {
+            return false;
+        }
+
+        await UpdateAsync(service.Id, change, cancellationToken);
+        return true;
+    }
+
+    /// <summary>Restores the spec before the last update.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A handle for the service with its previous spec.</returns>
+    /// <exception cref="SwarmException">There is no previous spec, or the call failed.</exception>
+    public Task<ServiceHandle> RollBackAsync(string id, CancellationToken cancellationToken = default) =>
+        ReadModifyWriteAsync(async () =>
+        {
+            Service service = await ResolveAsync(id, cancellationToken);
+            if (service.PreviousSpec is null)
+            {
+                // The error of the managers contains the id instead of the name, and does not say what to do.
+                string name = ObjectNaming.GetName(service);
+                throw new SwarmException(
+                    SwarmErrorCode.FailedPrecondition,
+                    $"service {name} does not have a previous spec: it never changed, or its last update was already rolled back. "
+                        + $"\"swarmctl service history {name}\" lists its revisions");
+            }
+
+            return await SendUpdateAsync(
+                new UpdateServiceRequest
+                {
+                    ServiceId = service.Id,
+                    ServiceVersion = service.Meta.Version,
+                    Spec = service.Spec,
+                    Rollback = UpdateServiceRequest.Types.Rollback.Previous,
+                },
+                cancellationToken);
+        });
+
+    /// <summary>Restores an earlier spec of a service.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="revision">The number of the revision, from <see cref="GetHistoryAsync"/>.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>A handle for the service with this spec.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the history does not contain the revision. Other codes: an object that the spec needs was removed, or the call
+    /// failed.
+    /// </exception>
+    public Task<ServiceHandle> RollBackAsync(string id, ulong revision, CancellationToken cancellationToken = default) =>
+        ReadModifyWriteAsync(async () =>
+        {
+            Service service = await ResolveAsync(id, cancellationToken);
+            var request = new RollBackToRevisionRequest
+            {
+                ServiceId = service.Id, ServiceVersion = service.Meta.Version.Index, Revision = revision,
+            };
+            try
+            {
+                RollBackToRevisionResponse response = await CallAsync(
+                    Calls.Revisions.RollBackAsync(request, cancellationToken: cancellationToken));
+                return new ServiceHandle(this, response.Service);
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.Unimplemented)
+            {
+                return await UpdateToRevisionAsync(service, revision, cancellationToken);
+            }
+        });
+
+    /// <summary>Gets the specs that a service has now and had before.</summary>
+    /// <remarks>Managers keep the last 10 specs. They do not contain the credentials for registries.</remarks>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>The revisions.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
+    public async Task<ServiceHistory> GetHistoryAsync(string id, CancellationToken cancellationToken = default) =>
+        await ReadHistoryAsync(await ResolveAsync(id, cancellationToken), cancellationToken);
+
+    /// <summary>Counts the running tasks of services.</summary>
+    /// <param name="ids">The ids of the services.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The counts, in the order of the ids. The counts are zero for a service that does not exist.</returns>
+    /// <exception cref="SwarmException">The call failed.</exception>
+    public async Task<IReadOnlyList<ListServiceStatusesResponse.Types.ServiceStatus>> GetStatusesAsync(
+        IEnumerable<string> ids, CancellationToken cancellationToken = default)
+    {
+        var request = new ListServiceStatusesRequest { Services = { ids } };
+        return (await CallAsync(Control.ListServiceStatusesAsync(request, cancellationToken: cancellationToken))).Statuses;
+    }
+
+    /// <summary>Removes a service. The cluster then stops its tasks. This method does not wait for them.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the service is removed.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
+    public async Task RemoveAsync(string id, CancellationToken cancellationToken = default)
+    {
+        var request = new RemoveServiceRequest { ServiceId = await FindIdAsync(id, cancellationToken) };
+        await CallAsync(Control.RemoveServiceAsync(request, cancellationToken: cancellationToken));
+    }
+
+    /// <summary>Removes a service and waits until all its tasks have ended.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="options">The time limit and the interval between checks.</param>
+    /// <param name="cancellationToken">Cancels the wait. The service stays removed.</param>
+    /// <returns>Completes when no task of the service runs.</returns>
+    /// <exception cref="SwarmException">
+    /// DeadlineExceeded: a task has not ended in time. The message contains its node. Other codes: the service does not exist, or a call
+    /// failed.
+    /// </exception>
+    public async Task RemoveAsync(string id, ServiceWaitOptions options, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.Validate();
+        string found = await FindIdAsync(id, cancellationToken);
+        await RemoveAsync(found, cancellationToken);
+        await _waiter.WaitForEndAsync(found, options, cancellationToken);
+    }
+
+    /// <summary>Gets the progress of a service.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The current progress.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or the call failed.</exception>
+    public async Task<ServiceProgress> GetProgressAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Service service = await ResolveAsync(id, cancellationToken);
+        IReadOnlyList<ApiTask> tasks = await _tasks.ListAsync(new() { ServiceIds = { service.Id } }, cancellationToken);
+        return ServiceProgress.Of(service, tasks);
+    }
+
+    /// <summary>
+    /// Explains a service in words: why its tasks do not run, which nodes cannot run them, and how earlier tasks ended.
+    /// </summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>The story. <see cref="ServiceStory.Of"/> creates it from objects that your program already has.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
+    public async Task<ServiceStory> ExplainAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Service service = await ResolveAsync(id, cancellationToken);
+        IReadOnlyList<ApiTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<Service>? services = StartOrder.GetServices(service.Spec.Annotations).Count > 0
+            ? await ListAsync(cancellationToken: cancellationToken)
+            : null;
+        return ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+    }
+
+    /// <summary>Finds the published ports of a service that do not work on some nodes, for example because another program uses them.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>One text for each problem: what happened, then what to do, without the last full stop. Empty if all ports work.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or a call failed.</exception>
+    public async Task<IReadOnlyList<string>> FindPortProblemsAsync(string id, CancellationToken cancellationToken = default)
+    {
+        Service service = await ResolveAsync(id, cancellationToken);
+        return service.Endpoint is { Ports.Count: > 0 }
+            ? PortReports.Find(service, await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken))
+            : [];
+    }
+
+    /// <summary>Waits until exactly the tasks of the current spec run.</summary>
+    /// <param name="id">The id or the name of the service.</param>
+    /// <param name="options">The time limit and the interval between checks. Default: all default values.</param>
+    /// <param name="progress"><c>Report</c> is called for each change. <c>WaitAsync</c> continues when <c>Report</c> returns.</param>
+    /// <param name="cancellationToken">Cancels the wait.</param>
+    /// <returns>The progress at the end of the wait, with the phase <see cref="ServicePhase.Converged"/>.</returns>
+    /// <exception cref="SwarmException">
+    /// FailedPrecondition: the update is paused. DeadlineExceeded: the time limit has passed. The message contains the last reason. Other
+    /// codes: the service was removed, or a call failed.
+    /// </exception>
+    public async Task<ServiceProgress> WaitAsync(
+        string id,
+        ServiceWaitOptions? options = null,
+        IProgress<ServiceProgress>? progress = null,
+        CancellationToken cancellationToken = default) => await _waiter.WaitForConvergenceAsync(
+            await FindIdAsync(id, cancellationToken), options ?? new ServiceWaitOptions(), progress, cancellationToken);
+
+    /// <summary>
+    /// Watches services. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
+    /// </summary>
+    /// <param name="service">The id or name of the only service to watch. Default: all services.</param>
+    /// <param name="namePrefix">The first characters of the names. Default: all names.</param>
+    /// <param name="options">The options. Default: all default values, which first report all existing services.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
+    /// <exception cref="SwarmException">The service does not exist, or no manager was reachable for too long.</exception>
+    public IAsyncEnumerable<ObjectChange<Service>> WatchAsync(
+        string? service = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        WatchByNameAsync(service, namePrefix, options, cancellationToken);
+
+    private async Task<ServiceHistory> ReadHistoryAsync(Service service, CancellationToken cancellationToken)
+    {
+        var request = new ListResourcesRequest
+        {
+            Filters = new() { Kind = ServiceRevisions.Kind, NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id) } },
+        };
+        ListResourcesResponse stored = await CallAsync(
+            Control.ListResourcesAsync(request, cancellationToken: cancellationToken));
+        return ServiceHistory.Of(service, stored.Resources);
+    }
+
+    // SwarmKit managers keep the history, but cannot return to it. An ordinary update has the same result.
+    private async Task<ServiceHandle> UpdateToRevisionAsync(Service service, ulong revision, CancellationToken cancellationToken)
+    {
+        ServiceHistory history = await ReadHistoryAsync(service, cancellationToken);
+        ServiceSpec spec = history.Revisions.FirstOrDefault(r => r.Number == revision)?.Spec
+            ?? throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the history of service {service.Spec.Annotations.Name} does not contain the spec of revision {revision}");
+
+        // The history contains no credentials for registries.
+        if (spec.Task?.Container is { } container && service.Spec.Task?.Container?.PullOptions is { } credentials)
+        {
+            spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
+        }
+
+        return await SendUpdateAsync(
+            new UpdateServiceRequest { ServiceId = service.Id, ServiceVersion = service.Meta.Version, Spec = spec }, cancellationToken);
+    }
+
+    // A name with 25 lower-case letters and digits looks like an id, and is not found here. For such a service, callers must pass the id.
+    private async Task<string> FindIdAsync(string reference, CancellationToken cancellationToken) =>
+        SwarmId.IsValid(reference) ? reference : (await ResolveAsync(reference, cancellationToken)).Id;
+
+    private async Task<ServiceHandle> SendUpdateAsync(UpdateServiceRequest request, CancellationToken cancellationToken) =>
+        new(this, (await CallAsync(Control.UpdateServiceAsync(request, cancellationToken: cancellationToken))).Service);
+
+    private protected override Task<Service> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        GetAsync(id, insertDefaults: false, cancellationToken);
+
+    private protected override async Task<IReadOnlyList<Service>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListServicesAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Services;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
+}

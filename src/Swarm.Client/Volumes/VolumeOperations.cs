@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using static Swarm.Client.ApiCalls;
+using Filters = Swarm.Api.ListVolumesRequest.Types.Filters;
+
+namespace Swarm.Client;
+
+/// <summary>Reads and changes cluster volumes. Thread-safe.</summary>
+public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
+{
+    internal VolumeOperations(ApiCalls calls)
+        : base(calls, ObjectKind.Volume)
+    {
+    }
+
+    /// <summary>Creates a volume.</summary>
+    /// <param name="spec">The spec of the volume, for example from <see cref="Specs.Volume.Create"/>.</param>
+    /// <param name="cancellationToken">Cancels the call. The volume can still be created.</param>
+    /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
+    public async Task<Volume> CreateAsync(VolumeSpec spec, CancellationToken cancellationToken = default) =>
+        (await CallAsync(Control.CreateVolumeAsync(
+            new CreateVolumeRequest { Spec = spec }, cancellationToken: cancellationToken))).Volume;
+
+    /// <summary>
+    /// Changes the labels or the availability of a volume. Other settings cannot change. If another client changes the volume at the same
+    /// time, the method reads it again and retries, up to 20 times in total.
+    /// </summary>
+    /// <param name="id">The id of the volume.</param>
+    /// <param name="change">Changes the spec in place. It can be called more than once.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>The volume as stored.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The new spec is not valid, or the call failed.</exception>
+    public Task<Volume> UpdateAsync(string id, Action<VolumeSpec> change, CancellationToken cancellationToken = default) =>
+        ChangeAsync(id, static stored => stored.Spec, change, async (stored, spec) =>
+        {
+            var request = new UpdateVolumeRequest { VolumeId = id, VolumeVersion = stored.Meta.Version, Spec = spec };
+            return (await CallAsync(Control.UpdateVolumeAsync(request, cancellationToken: cancellationToken))).Volume;
+        }, cancellationToken);
+
+    /// <summary>Removes a volume. The storage plugin then deletes it with its data.</summary>
+    /// <param name="id">The id of the volume.</param>
+    /// <param name="force">
+    /// True to remove only the object, also if tasks still use the volume. The storage plugin keeps the volume and its data. Use this if
+    /// the plugin no longer exists. Default: false.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the removal is stored.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The volume does not exist or is in use, or the call failed.</exception>
+    public Task RemoveAsync(string id, bool force = false, CancellationToken cancellationToken = default) => CallAsync(
+        Control.RemoveVolumeAsync(
+            new RemoveVolumeRequest { VolumeId = id, Force = force }, cancellationToken: cancellationToken));
+
+    /// <summary>
+    /// Watches volumes. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
+    /// </summary>
+    /// <param name="volume">The id or name of the only volume to watch. Default: all volumes.</param>
+    /// <param name="namePrefix">The first characters of the names. Default: all names.</param>
+    /// <param name="options">The options. Default: all default values, which first report all existing volumes.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The volume does not exist, or no manager was reachable for too long.</exception>
+    public IAsyncEnumerable<ObjectChange<Volume>> WatchAsync(
+        string? volume = null, string? namePrefix = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        WatchByNameAsync(volume, namePrefix, options, cancellationToken);
+
+    private protected override async Task<Volume> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.GetVolumeAsync(new() { VolumeId = id }, cancellationToken: cancellationToken))).Volume;
+
+    private protected override async Task<IReadOnlyList<Volume>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListVolumesAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Volumes;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
+}

@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core;
+
+/// <summary>Defines how a node reports what does not work on it, for example because its disk is full.</summary>
+/// <remarks>
+/// The reason is an engine label in the description of the node, because all managers keep these labels. The node removes the label when
+/// the problem is solved. The scheduler prefers nodes without <see cref="Label"/>. A problem of the networks has the label
+/// <see cref="NetworkDrivers.ProblemLabel"/>. It does not change where tasks run, because many tasks do not need the broken network.
+/// </remarks>
+public static class NodeProblems
+{
+    /// <summary>The engine label with the reason why the node cannot run new tasks now.</summary>
+    internal const string Label = "swarm.ext.v1.problem";
+
+    /// <summary>The first word of a task's error while its node cannot continue with it. The reason follows.</summary>
+    internal const string WaitingPrefix = "waiting: ";
+
+    /// <summary>Gets what does not work on a node.</summary>
+    /// <param name="node">The node.</param>
+    /// <returns>The reason as a text for people. Empty if there is no problem.</returns>
+    public static string GetProblem(this Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.Description.GetProblem() is { Length: > 0 } problem ? problem : node.GetHostnameProblem();
+    }
+
+    /// <summary>Gets what does not work on a node.</summary>
+    /// <param name="description">The description of the node, or null.</param>
+    /// <returns>The reason as a text for people. Empty if the node has reported no problem.</returns>
+    public static string GetProblem(this NodeDescription? description) =>
+        description?.Engine is not { } engine ? ""
+            : engine.Labels.TryGetValue(Label, out string? reason) ? reason
+
+            // On other nodes, this label only says why the node has no networks. Most of their users do not need any.
+            : engine.Plugins.Contains(NetworkDrivers.Describe(NetworkObjects.Overlay))
+                && engine.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out reason) ? reason
+            : "";
+}

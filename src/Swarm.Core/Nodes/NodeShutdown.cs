@@ -1,0 +1,27 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core;
+
+/// <summary>Defines how the cluster state shows that a node is shutting down or restarting.</summary>
+/// <remarks>
+/// The node has the state DISCONNECTED and a special status message. So it gets no new tasks. The API has no other field that all readers
+/// of the state keep.
+/// </remarks>
+public static class NodeShutdown
+{
+    /// <summary>The manager feature that accepts shutdown announcements (<c>swarm.ext.v1.Departure</c>).</summary>
+    public const string Feature = "departure";
+
+    /// <summary>The status message of a node whose host is stopping or has stopped.</summary>
+    public const string Message = "the host is stopping";
+
+    /// <summary>The status message of a node that stops and starts again soon. Its tasks continue.</summary>
+    public const string RestartMessage = "the node is restarting";
+
+    /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
+    /// <param name="node">The node.</param>
+    /// <returns>True from the announcement until the session of the node ends.</returns>
+    public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: Message };
+}
