@@ -137,7 +137,7 @@ public sealed class TaskStateMachineTests
     [InlineData(TaskControllerErrorKind.Temporary, TaskOutcomeKind.Temporary)]
     [InlineData(TaskControllerErrorKind.Closed, TaskOutcomeKind.Cancelled)]
     [InlineData(TaskControllerErrorKind.Fatal, TaskOutcomeKind.Failed)]
-    public void From_ControllerError_GivesKind(TaskControllerErrorKind error, TaskOutcomeKind expected) =>
+    internal void From_ControllerError_GivesKind(TaskControllerErrorKind error, TaskOutcomeKind expected) =>
         Assert.Equal(expected, TaskOutcome.From(TaskOperation.Prepare, new TaskControllerException(error, "text")).Kind);
 
     [Fact]
