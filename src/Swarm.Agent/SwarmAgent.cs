@@ -189,7 +189,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     public Task StopAsync(bool drain) => _mailbox.RunAsync(() => _stopped ??= StopInMailboxAsync(drain));
 
     /// <summary>Connects again and keeps the same session. Call this method after the node's certificate was renewed.</summary>
-    public void ReopenSession() => _mailbox.Post(() =>
+    internal void ReopenSession() => _mailbox.Post(() =>
     {
         if (_started is { IsCompletedSuccessfully: true } && _stopped is null)
         {
@@ -202,7 +202,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     /// session connects immediately.
     /// </summary>
     /// <param name="addresses">The addresses in the form host:port.</param>
-    public void AddManagers(IReadOnlyList<string> addresses)
+    internal void AddManagers(IReadOnlyList<string> addresses)
     {
         ArgumentNullException.ThrowIfNull(addresses);
         _mailbox.Post(() =>
@@ -218,7 +218,7 @@ public sealed class SwarmAgent : IAsyncDisposable
 
     /// <summary>Gets the number of tasks on the node by state. The states are those that the agent has written to its store.</summary>
     /// <value>A new copy for each call, without states that have no tasks.</value>
-    public IReadOnlyDictionary<TaskState, int> TaskCounts => _tasks.Counts;
+    internal IReadOnlyDictionary<TaskState, int> TaskCounts => _tasks.Counts;
 
     /// <summary>Gets the reason why the node cannot run new tasks, for example because its disk is full.</summary>
     /// <value>One line, without the problems of executors. Empty if there is no problem.</value>

@@ -30,15 +30,15 @@ public sealed class SwarmAgentOptions
     /// describes the node. The manager uses the result to follow a rotation of the root certificate.
     /// </summary>
     /// <value>Default: null. The description then contains no TLS information.</value>
-    public Func<NodeTLSInfo?>? TlsInfo { get; set; }
+    internal Func<NodeTLSInfo?>? TlsInfo { get; set; }
 
     /// <summary>Connects tasks to the networks of the cluster. The caller owns it, and disposes it after the agent.</summary>
     /// <value>Default: null. Then the node rejects tasks that need networks of the cluster.</value>
-    public INodeNetworks? Networks { get; set; }
+    internal INodeNetworks? Networks { get; set; }
 
     /// <summary>The storage plugins of this machine. The caller owns them, and disposes them after the agent.</summary>
     /// <value>Default: null. Then the node gets no tasks with cluster volumes.</value>
-    public IVolumePlugins? VolumePlugins { get; set; }
+    internal IVolumePlugins? VolumePlugins { get; set; }
 
     /// <summary>
     /// The directory in which cluster volumes become available. The users of all tasks must be able to enter it. Two nodes on one machine
@@ -126,7 +126,7 @@ public sealed class SwarmAgentOptions
 
     /// <summary>Validates all options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Require(NodeId.Length > 0, nameof(NodeId), "must be set");
         RequirePositive(InitialBackoff, nameof(InitialBackoff));

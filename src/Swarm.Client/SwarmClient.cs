@@ -15,7 +15,7 @@ namespace Swarm.Client;
 public sealed partial class SwarmClient : IAsyncDisposable
 {
     /// <summary>The default time limit for one response of a manager: 1 minute.</summary>
-    public static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
+    internal static readonly TimeSpan DefaultCallTimeout = TimeSpan.FromMinutes(1);
 
     private readonly IRpcConnection? _connection;
     private readonly TimeProvider? _time;

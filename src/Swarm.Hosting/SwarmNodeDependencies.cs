@@ -47,7 +47,7 @@ public sealed class SwarmNodeDependencies
     /// Gets a function that creates the log of a manager without <see cref="ManagerState"/>. It receives a mailbox for the log. Default: a
     /// log in memory.
     /// </summary>
-    public Func<Mailbox, IProposer>? Proposer { get; init; }
+    internal Func<Mailbox, IProposer>? Proposer { get; init; }
 
     /// <summary>
     /// Gets the directory in which a manager stores the cluster state. Default: null. Then this node is the only manager of its cluster,

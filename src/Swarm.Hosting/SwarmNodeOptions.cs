@@ -18,7 +18,7 @@ public sealed class SwarmNodeOptions
     /// <summary>
     /// The maximum length of a unix socket path on Linux in bytes: the size of sockaddr_un.sun_path without its terminating zero (unix(7)).
     /// </summary>
-    public const int MaxSocketPath = Rpc.RpcAddress.MaxSocketPath;
+    internal const int MaxSocketPath = Rpc.RpcAddress.MaxSocketPath;
 
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
     internal const int MaxManagers = 64;
@@ -222,7 +222,7 @@ public sealed class SwarmNodeOptions
     /// <exception cref="SwarmException">
     /// InvalidArgument: a value is missing or not valid. The message names the option and says what to do.
     /// </exception>
-    public void Validate()
+    internal void Validate()
     {
         Require(StateDirectory.Length > 0, "the state directory is missing. Set --state-dir DIR (in C#: SwarmNodeOptions.StateDirectory).");
         Require(

@@ -67,7 +67,7 @@ public sealed class ClusterBootstrap
     public NodeCredentials Node { get; }
 
     /// <summary>Creates the default spec of a new cluster. A host program can change the result before the manager starts.</summary>
-    public static ClusterSpec DefaultSpec => new()
+    internal static ClusterSpec DefaultSpec => new()
     {
         Annotations = new Annotations { Name = SwarmDefaults.ClusterName },
         Orchestration = new OrchestrationConfig { TaskHistoryRetentionLimit = SwarmDefaults.TaskHistoryRetentionLimit },

@@ -20,7 +20,7 @@ public sealed class ManagerStatusList
 
     /// <summary>Replaces the list.</summary>
     /// <param name="members">All managers.</param>
-    public void Set(IReadOnlyList<ManagerMember> members)
+    internal void Set(IReadOnlyList<ManagerMember> members)
     {
         ArgumentNullException.ThrowIfNull(members);
         if (!_members.SequenceEqual(members))
@@ -33,7 +33,7 @@ public sealed class ManagerStatusList
     /// <summary>Adds the manager status to a node, for responses of the API.</summary>
     /// <param name="node">The stored node.</param>
     /// <returns>A copy of the node with the status. If the node is not a manager, the node itself.</returns>
-    public Node WithManagerStatus(Node node)
+    internal Node WithManagerStatus(Node node)
     {
         ArgumentNullException.ThrowIfNull(node);
         ManagerMember? member = _members.FirstOrDefault(member => member.NodeId == node.Id);
@@ -50,7 +50,7 @@ public sealed class ManagerStatusList
 
     /// <summary>Converts the list to the form that workers receive.</summary>
     /// <returns>All managers, with equal weights.</returns>
-    public IReadOnlyList<WeightedPeer> ToPeers()
+    internal IReadOnlyList<WeightedPeer> ToPeers()
     {
         const int Weight = 10;
         return [.. _members.Select(member => new WeightedPeer

@@ -20,28 +20,28 @@ public sealed class SwarmManagerOptions
     public DispatcherOptions Dispatcher { get; set; } = new();
 
     /// <summary>Options for the streams on which nodes receive the content of their networks.</summary>
-    public NetworkStreamOptions NetworkStreams { get; set; } = new();
+    internal NetworkStreamOptions NetworkStreams { get; set; } = new();
 
     /// <summary>Options for the certificate service.</summary>
-    public CaOptions Ca { get; set; } = new();
+    internal CaOptions Ca { get; set; } = new();
 
     /// <summary>
     /// Connects to external certificate authorities, if the settings of the cluster name any. Default: null. A <c>SwarmNode</c> then uses
     /// the protocol of CFSSL.
     /// </summary>
-    public IExternalAuthority? ExternalAuthority { get; set; }
+    internal IExternalAuthority? ExternalAuthority { get; set; }
 
     /// <summary>Options for the log broker, which forwards task logs.</summary>
-    public LogBrokerOptions LogBroker { get; set; } = new();
+    internal LogBrokerOptions LogBroker { get; set; } = new();
 
     /// <summary>Options for requests of clients that nodes execute: programs in tasks, and measurements of tasks.</summary>
-    public NodeRequestOptions NodeRequests { get; set; } = new();
+    internal NodeRequestOptions NodeRequests { get; set; } = new();
 
     /// <summary>
     /// The storage plugins of this machine, for cluster volumes. All managers need the same plugins, because each of them can become the
     /// leader. The caller disposes them after the manager. Default: null, which means none.
     /// </summary>
-    public IVolumePlugins? VolumePlugins { get; set; }
+    internal IVolumePlugins? VolumePlugins { get; set; }
 
     /// <summary>The timeout for a call to a storage plugin. The leader repeats the call. More than zero. Default: 1 min.</summary>
     public TimeSpan VolumeCallTimeout { get; set; } = TimeSpan.FromMinutes(1);
@@ -85,7 +85,7 @@ public sealed class SwarmManagerOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (AdvertiseAddress.Length == 0)
         {

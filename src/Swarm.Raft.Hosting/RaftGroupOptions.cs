@@ -75,7 +75,7 @@ public sealed class RaftGroupOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">One or more options are not valid. The message contains their names.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (FindErrors() is { Count: > 0 } errors)
         {

@@ -11,14 +11,14 @@ namespace Swarm.Rpc;
 public static class RpcAddress
 {
     /// <summary>The maximum length of a unix socket path in bytes. This limit comes from the kernel.</summary>
-    public const int MaxSocketPath = 107;
+    internal const int MaxSocketPath = 107;
 
     private const string UnixPrefix = "unix://";
 
     /// <summary>Gets the address of a unix socket.</summary>
     /// <param name="path">The path of the socket.</param>
     /// <returns>unix:// and the absolute path.</returns>
-    public static string FromSocketPath(string path) => UnixPrefix + Path.GetFullPath(path);
+    internal static string FromSocketPath(string path) => UnixPrefix + Path.GetFullPath(path);
 
     /// <summary>Parses the address of a server.</summary>
     /// <param name="address">HOST:PORT, [IPv6]:PORT or unix:///PATH.</param>
@@ -49,7 +49,7 @@ public static class RpcAddress
     /// <param name="address">IP:PORT or :PORT. Port 0 selects any free port.</param>
     /// <returns>The end point.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the address is not valid.</exception>
-    public static IPEndPoint ParseListen(string address)
+    internal static IPEndPoint ParseListen(string address)
     {
         string full = address.StartsWith(':') ? "0.0.0.0" + address : address;
         full = full.StartsWith("localhost:", StringComparison.Ordinal) ? "127.0.0.1" + full["localhost".Length..] : full;

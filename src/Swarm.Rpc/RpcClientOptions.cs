@@ -18,7 +18,7 @@ public sealed class RpcClientOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (ConnectTimeout <= TimeSpan.Zero || MaxSendSize < 1024)
         {

@@ -11,7 +11,7 @@ public static class RpcErrors
     /// <summary>
     /// The name of the trailer that contains the exact <see cref="SwarmErrorCode"/>. SwarmKit's nodes ignore this trailer.
     /// </summary>
-    public const string CodeTrailer = "swarm-error-code";
+    internal const string CodeTrailer = "swarm-error-code";
 
     /// <summary>
     /// The name of the trailer that contains <see cref="SwarmException.Reason"/> and <see cref="SwarmException.Arguments"/>: URL-encoded
@@ -30,7 +30,7 @@ public static class RpcErrors
     /// <summary>Gets the gRPC status code of an error code.</summary>
     /// <param name="code">The error code.</param>
     /// <returns>The gRPC status code.</returns>
-    public static StatusCode ToStatusCode(SwarmErrorCode code) => code switch
+    internal static StatusCode ToStatusCode(SwarmErrorCode code) => code switch
     {
         SwarmErrorCode.InvalidArgument => StatusCode.InvalidArgument,
         SwarmErrorCode.NotFound => StatusCode.NotFound,
@@ -49,7 +49,7 @@ public static class RpcErrors
     /// <summary>Gets the error code of a gRPC status code. A cancelled call becomes <see cref="SwarmErrorCode.Aborted"/>.</summary>
     /// <param name="status">The gRPC status code. Must not be <see cref="StatusCode.OK"/>.</param>
     /// <returns>The error code.</returns>
-    public static SwarmErrorCode ToErrorCode(StatusCode status) => status switch
+    internal static SwarmErrorCode ToErrorCode(StatusCode status) => status switch
     {
         StatusCode.InvalidArgument or StatusCode.OutOfRange => SwarmErrorCode.InvalidArgument,
         StatusCode.NotFound => SwarmErrorCode.NotFound,
@@ -151,7 +151,7 @@ public static class RpcErrors
     /// <param name="code">The error code.</param>
     /// <param name="text">The error message.</param>
     /// <returns>True if the node was removed.</returns>
-    public static bool IsNodeRemovedError(SwarmErrorCode code, string text)
+    internal static bool IsNodeRemovedError(SwarmErrorCode code, string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         return code == SwarmErrorCode.PermissionDenied && text.Contains(RemovedNode, StringComparison.Ordinal);

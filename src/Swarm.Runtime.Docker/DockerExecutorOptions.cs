@@ -85,7 +85,7 @@ public sealed class DockerExecutorOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(
             Endpoint is null || (Endpoint.IsAbsoluteUri && EngineAddress.IsKnown(Endpoint)),

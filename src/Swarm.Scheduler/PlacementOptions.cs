@@ -43,7 +43,7 @@ public sealed class PlacementOptions
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range, or a plugin has an invalid name or weight.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Require(FailureThreshold >= 1, "FailureThreshold must be at least 1");
         Require(FailureWindow > TimeSpan.Zero, "FailureWindow must be more than zero");

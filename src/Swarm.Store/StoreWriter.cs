@@ -87,7 +87,7 @@ public sealed class StoreWriter : IAsyncDisposable
     public ulong LeadingTerm => Volatile.Read(ref _term);
 
     /// <summary>Gets the counters after the last step of the writer.</summary>
-    public WriterCounters Counters => Volatile.Read(ref _counters);
+    internal WriterCounters Counters => Volatile.Read(ref _counters);
 
     /// <summary>Starts to receive events from the log.</summary>
     /// <exception cref="InvalidOperationException">The writer is already started.</exception>

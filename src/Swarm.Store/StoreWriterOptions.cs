@@ -44,7 +44,7 @@ public sealed class StoreWriterOptions
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(MaxCommandsPerTurn, 1, 1_000_000, nameof(MaxCommandsPerTurn));
         Check(MaxWritesPerController, 1, 1_000_000, nameof(MaxWritesPerController));

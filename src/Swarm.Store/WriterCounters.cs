@@ -4,7 +4,7 @@ using System.Collections.ObjectModel;
 namespace Swarm.Store;
 
 /// <summary>The counters of a writer since its creation. Immutable.</summary>
-public sealed record WriterCounters
+internal sealed record WriterCounters
 {
     /// <summary>Gets the number of turns in which commands or controllers ran.</summary>
     public long Turns { get; internal init; }

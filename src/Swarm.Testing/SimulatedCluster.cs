@@ -74,7 +74,7 @@ public sealed class SimulatedCluster
     public StoreView State => Manager.Node!.Manager!.Writer.Committed;
 
     /// <summary>Gets the counters of the manager's writer.</summary>
-    public WriterCounters Counters => Manager.Node!.Manager!.Writer.Counters;
+    internal WriterCounters Counters => Manager.Node!.Manager!.Writer.Counters;
 
     /// <summary>Gets a client of the manager. Use <see cref="Call{T}"/> for its calls, because they need simulated time.</summary>
     public SwarmClient Client { get; private set; } = null!;

@@ -8,7 +8,7 @@ namespace Swarm.Unix;
 /// these cgroups. Thread-safe.
 /// </summary>
 /// <param name="path">The directory of the cgroup. It does not need to exist.</param>
-public sealed class Cgroup(string path)
+internal sealed class Cgroup(string path)
 {
     private const string ProcessesFile = "cgroup.procs";
     private const string KillFile = "cgroup.kill";

@@ -74,8 +74,4 @@ public sealed class RaftDocumentTests
     [Fact]
     public async Task SimulatedDisk_LosesPowerAndFillsUp_KeepsWhatWasPromised() => Assert.Equal(
         "the first entry is promised\nthe disk is full", (await DocumentedCode.RunAsync(Document, "CutPower")).Trim());
-
-    [Fact]
-    public async Task RaftSimulation_OfASeed_Works() => Assert.Contains(
-        " operations, ", await DocumentedCode.RunAsync("src/Swarm.Testing/README.md", "new RaftSimulation("), StringComparison.Ordinal);
 }

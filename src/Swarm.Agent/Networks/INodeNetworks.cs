@@ -10,7 +10,7 @@ namespace Swarm.Agent;
 /// The networks of a node. The agent passes it to the executors, and connects it with the managers. Set it with
 /// <see cref="SwarmAgentOptions.Networks"/>. Thread-safe.
 /// </summary>
-public interface INodeNetworks : ITaskNetworks
+internal interface INodeNetworks : ITaskNetworks
 {
     /// <summary>Describes what the networks add to the node: the drivers, and the address for traffic between tasks.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -77,7 +77,7 @@ public sealed class NodeNetworksOptions
 
     /// <summary>Validates all options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Require(StateDirectory.Length > 0, nameof(StateDirectory), "must be set");
         Require(

@@ -23,7 +23,7 @@ public sealed class ServiceWaitOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (Timeout <= TimeSpan.Zero || PollInterval <= TimeSpan.Zero || StableFor < TimeSpan.Zero)
         {

@@ -24,7 +24,7 @@ public sealed class ObjectWatchOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (ReconnectTimeout <= TimeSpan.Zero)
         {

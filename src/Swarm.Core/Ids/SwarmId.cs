@@ -14,7 +14,7 @@ public static class SwarmId
     public const int Length = 25;
 
     /// <summary>The number of random bytes for an id.</summary>
-    public const int RandomBytes = 17;
+    internal const int RandomBytes = 17;
 
     /// <summary>The number of characters at the end of an id that can contain an ascending number.</summary>
     internal const int OrderLength = 8;

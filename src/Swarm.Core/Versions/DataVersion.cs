@@ -23,7 +23,7 @@ public readonly record struct DataVersion(string Name, int Number)
     private const string Separator = ".v";
 
     /// <summary>Gets the name of the object that contains this version.</summary>
-    public string ObjectName => Number <= 1 ? Name : Name + Separator + Number.ToString(CultureInfo.InvariantCulture);
+    internal string ObjectName => Number <= 1 ? Name : Name + Separator + Number.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Gets the version that an object contains.</summary>
     /// <param name="annotations">The annotations of a secret or config, or null.</param>

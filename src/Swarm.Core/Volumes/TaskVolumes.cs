@@ -39,7 +39,7 @@ public static class TaskVolumes
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The volumes. Empty if the task needs none or has no node yet.</returns>
-    public static IReadOnlyList<VolumeAttachment> GetVolumes(this ApiTask task)
+    internal static IReadOnlyList<VolumeAttachment> GetVolumes(this ApiTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Volumes.Count > 0 ? task.Volumes

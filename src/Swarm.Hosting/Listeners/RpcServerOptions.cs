@@ -61,7 +61,7 @@ public sealed class RpcServerOptions : CallerRules
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is missing or out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (RemoteAddress is null && ControlSocketPath is null)
         {

@@ -8,7 +8,7 @@ namespace Swarm.Hosting;
 /// <summary>Connects nodes in the same process, for tests, simulations and programs with several nodes. Thread-safe.</summary>
 /// <param name="host">The host of the node on the in-memory network.</param>
 /// <param name="services">The mailbox in which the services of this node run.</param>
-public sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
+internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
 {
     /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);

@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>Options for the certificate service.</summary>
-public sealed class CaOptions
+internal sealed class CaOptions
 {
     /// <summary>The maximum number of certificates that are being signed or stored at the same time. Minimum: 1. Default: 16.</summary>
     public int MaxSignaturesInFlight { get; set; } = 16;
@@ -38,7 +38,7 @@ public sealed class CaOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.AtLeast(MaxSignaturesInFlight, 1, nameof(MaxSignaturesInFlight));
         OptionCheck.AtLeast(MaxWaiters, 1, nameof(MaxWaiters));

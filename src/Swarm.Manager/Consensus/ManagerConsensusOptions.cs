@@ -29,7 +29,7 @@ public sealed class ManagerConsensusOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Forwarding.Validate();
         OptionCheck.Range(TickInterval.TotalMilliseconds, 1, 60_000, nameof(TickInterval) + " in ms");

@@ -106,7 +106,7 @@ public sealed class DispatcherOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.Range(HeartbeatJitter, 0, 0.5, nameof(HeartbeatJitter));
         OptionCheck.AtLeast(HeartbeatGraceMultiplier, 2, nameof(HeartbeatGraceMultiplier));

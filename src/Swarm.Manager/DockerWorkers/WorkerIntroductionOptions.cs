@@ -49,7 +49,7 @@ public sealed class WorkerIntroductionOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.Range(Port, 1, 65_535, nameof(Port));
         OptionCheck.AtLeast(MaxConnections, 1, nameof(MaxConnections));

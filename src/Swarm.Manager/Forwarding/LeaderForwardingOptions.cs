@@ -28,7 +28,7 @@ public sealed class LeaderForwardingOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.Range(RetryDelay.TotalMilliseconds, 1, 60_000, nameof(RetryDelay) + " in ms");
         OptionCheck.AtLeast(MaxWaiting, 1, nameof(MaxWaiting));

@@ -17,7 +17,7 @@ namespace Swarm.Manager;
 public sealed class ManagerKeys : IDisposable
 {
     /// <summary>The name of the file in the state directory.</summary>
-    public const string FileName = "manager-keys";
+    internal const string FileName = "manager-keys";
 
     private const string TemporarySuffix = ".tmp";
     private readonly Lock _lock = new();
@@ -142,7 +142,7 @@ public sealed class ManagerKeys : IDisposable
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.ResourceExhausted"/>: the file already contains 64 keys, because earlier
     /// changes did not complete.</exception>
     /// <exception cref="LogIOException">A disk operation failed. The old key stays in use.</exception>
-    public void Rotate()
+    internal void Rotate()
     {
         lock (_lock)
         {
@@ -165,7 +165,7 @@ public sealed class ManagerKeys : IDisposable
     /// <returns>True if the unlock key changed.</returns>
     /// <exception cref="LogIOException">A disk operation failed. The file may be encrypted with the old or the new key. Call the method
     /// again.</exception>
-    public bool SetUnlockKey(UnlockKey? unlockKey, ulong version)
+    internal bool SetUnlockKey(UnlockKey? unlockKey, ulong version)
     {
         lock (_lock)
         {
@@ -187,7 +187,7 @@ public sealed class ManagerKeys : IDisposable
     /// <param name="inUse">The ids of the keys that the log uses.</param>
     /// <returns>True if only one key is left, so that the change is complete.</returns>
     /// <exception cref="LogIOException">A disk operation failed. No key was deleted.</exception>
-    public bool Retire(IReadOnlyCollection<uint> inUse)
+    internal bool Retire(IReadOnlyCollection<uint> inUse)
     {
         ArgumentNullException.ThrowIfNull(inUse);
         lock (_lock)

@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>Options for the log broker, which forwards log lines from the nodes of the tasks to readers.</summary>
-public sealed class LogBrokerOptions
+internal sealed class LogBrokerOptions
 {
     /// <summary>The maximum number of simultaneous log readers. More readers are rejected. Minimum: 1. Default: 1000.</summary>
     public int MaxSubscriptions { get; set; } = 1000;
@@ -34,7 +34,7 @@ public sealed class LogBrokerOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.AtLeast(MaxSubscriptions, 1, nameof(MaxSubscriptions));
         OptionCheck.Range(BufferBytes, 64 * 1024, 64 * 1024 * 1024, nameof(BufferBytes));

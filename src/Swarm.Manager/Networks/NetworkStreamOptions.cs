@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Manager;
 
 /// <summary>Options for the streams on which nodes receive the content of their networks: tasks, services and other nodes.</summary>
-public sealed class NetworkStreamOptions
+internal sealed class NetworkStreamOptions
 {
     /// <summary>The minimum time between two messages to one node. A change is sent immediately if the last message is older.</summary>
     internal static readonly TimeSpan BatchDelay = TimeSpan.FromMilliseconds(50);
@@ -28,7 +28,7 @@ public sealed class NetworkStreamOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.Range(MessageBytes, 64 * 1024, SwarmDefaults.MaxMessageSize * 3 / 4, nameof(MessageBytes));
         OptionCheck.AtLeast(MaxPendingItems, 1, nameof(MaxPendingItems));

@@ -2,7 +2,7 @@
 namespace Swarm.Manager;
 
 /// <summary>Options for requests of clients that nodes execute: programs in tasks, measurements of tasks, and images.</summary>
-public sealed class NodeRequestOptions
+internal sealed class NodeRequestOptions
 {
     /// <summary>The maximum number of programs that clients run in tasks at the same time. Minimum: 1. Default: 512.</summary>
     public int MaxExecs { get; set; } = 512;
@@ -32,7 +32,7 @@ public sealed class NodeRequestOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         OptionCheck.AtLeast(MaxExecs, 1, nameof(MaxExecs));
         OptionCheck.AtLeast(MaxUsageReaders, 1, nameof(MaxUsageReaders));

@@ -7,7 +7,7 @@ using Swarm.Store;
 namespace Swarm.Orchestration;
 
 /// <summary>Creates the controllers of a manager.</summary>
-public static class OrchestrationControllers
+internal static class OrchestrationControllers
 {
     /// <summary>
     /// Creates all controllers, in the order in which the writer runs them. A new service gets its tasks, and the tasks get their nodes, in

@@ -5,7 +5,7 @@ using Swarm.Scheduler;
 namespace Swarm.Orchestration;
 
 /// <summary>Timeouts and defaults of the controllers.</summary>
-public sealed class OrchestrationOptions
+internal sealed class OrchestrationOptions
 {
     /// <summary>Gets or sets how long a replacement waits for the old task to stop.</summary>
     /// <value>Default 1 minute; at least 0.</value>
@@ -35,7 +35,7 @@ public sealed class OrchestrationOptions
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range. The message contains the name of the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (OldTaskStopTimeout < TimeSpan.Zero)
         {

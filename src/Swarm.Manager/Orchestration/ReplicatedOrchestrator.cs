@@ -15,7 +15,7 @@ namespace Swarm.Orchestration;
 /// only on request (<see cref="RebalanceRequests"/>).
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-public sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     /// <inheritdoc/>
     public override string Name => "replicated";

@@ -16,7 +16,7 @@ namespace Swarm.Orchestration;
 /// It checks the slots that changed, restarts tasks that ended, and replaces outdated tasks. The derived class decides which slots a
 /// service needs.
 /// </remarks>
-public abstract class ServiceOrchestrator : IController
+internal abstract class ServiceOrchestrator : IController
 {
     private const string TimerKey = "next";
 

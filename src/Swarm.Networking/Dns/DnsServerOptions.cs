@@ -68,7 +68,7 @@ public sealed class DnsServerOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of its range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(Random is not null, nameof(Random), "must be given");
         Check(Time is not null, nameof(Time), "must be given");

@@ -75,7 +75,7 @@ public sealed class HostNetworking : IAsyncDisposable
     public BalancerKind Balancer { get; }
 
     /// <summary>The published ports that do not work on this host now. Empty before the first call of <see cref="Apply"/>.</summary>
-    public IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
+    internal IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
 
     /// <summary>
     /// Changes the kernel to match the desired state. The first call reads the complete state of the kernel. Later calls only compare the

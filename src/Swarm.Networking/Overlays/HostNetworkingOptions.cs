@@ -41,7 +41,7 @@ public sealed class HostNetworkingOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of its range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(DrainTime >= TimeSpan.Zero && DrainTime.TotalDays <= 1, nameof(DrainTime), "must be from 0 to 1 day");
         Check(RepairInterval.TotalMilliseconds >= 100 && RepairInterval.TotalDays <= 1, nameof(RepairInterval), "must be from 100 ms to 1 day");

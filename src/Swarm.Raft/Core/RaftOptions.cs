@@ -86,7 +86,7 @@ public sealed class RaftOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(Id != 0, nameof(Id), "must not be 0");
         Check(HeartbeatTicks >= 1, nameof(HeartbeatTicks), "must be at least 1");

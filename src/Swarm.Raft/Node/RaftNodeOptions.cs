@@ -45,7 +45,7 @@ public sealed class RaftNodeOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         ArgumentNullException.ThrowIfNull(Core);
         Core.Validate();

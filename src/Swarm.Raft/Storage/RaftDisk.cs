@@ -105,7 +105,7 @@ public sealed partial class RaftDisk : IDisposable
     /// Gets the size of all files in bytes, including prepared files and files that will be deleted soon. Only the thread that writes can
     /// read this property.
     /// </summary>
-    public long BytesOnDisk => _log.Segments.Sum(s => s.Length) + _log.Preparer.Bytes + _snapshots.GetUsage().Bytes + _deletions.Bytes;
+    internal long BytesOnDisk => _log.Segments.Sum(s => s.Length) + _log.Preparer.Bytes + _snapshots.GetUsage().Bytes + _deletions.Bytes;
 
     /// <summary>
     /// Opens or creates the directory of a member, and locks it. Reads and checks the complete log and the latest snapshot.

@@ -8,10 +8,10 @@ namespace Swarm.Raft.Storage;
 public sealed class RaftDiskOptions
 {
     /// <summary>The minimum size of a segment in bytes: 64 KiB.</summary>
-    public const int MinSegmentBytes = 64 * 1024;
+    internal const int MinSegmentBytes = 64 * 1024;
 
     /// <summary>The maximum number of old snapshots to keep: 100.</summary>
-    public const int MaxKeepOldSnapshots = 100;
+    internal const int MaxKeepOldSnapshots = 100;
 
     private const int MaxSegmentBytes = 1024 * 1024 * 1024;
 
@@ -74,7 +74,7 @@ public sealed class RaftDiskOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (string.IsNullOrEmpty(Directory))
         {

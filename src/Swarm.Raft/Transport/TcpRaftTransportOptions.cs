@@ -68,7 +68,7 @@ public sealed record TcpRaftTransportOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is not valid. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(Group is { Length: >= 1 and <= 256 }, nameof(Group), "must have 1 to 256 characters");
         Check(Id != 0, nameof(Id), "must not be 0");

@@ -30,7 +30,7 @@ public static class EarlierState
     /// <summary>Checks whether the caller accepts an earlier state.</summary>
     /// <param name="headers">The headers of the call.</param>
     /// <returns>True if the caller accepts it.</returns>
-    public static bool IsAccepted(Metadata headers)
+    internal static bool IsAccepted(Metadata headers)
     {
         ArgumentNullException.ThrowIfNull(headers);
         return headers.Get(AcceptHeader) is not null;

@@ -5,7 +5,7 @@ namespace Swarm.Rpc;
 /// Controls delay, loss and connection resets on an <see cref="InMemoryNetwork"/>. The network calls the policy on the side of the sender,
 /// in the order of sending.
 /// </summary>
-public interface ILinkPolicy
+internal interface ILinkPolicy
 {
     /// <summary>
     /// Decides what happens to one transmission. A transmission is a connection attempt, the start of a call, a message, a response or a

@@ -7,7 +7,7 @@ using Swarm.Security;
 namespace Swarm.Rpc;
 
 /// <summary>One host on an <see cref="InMemoryNetwork"/>. Thread-safe.</summary>
-public sealed class InMemoryHost : IRpcTransport
+internal sealed class InMemoryHost : IRpcTransport
 {
     private readonly InMemoryNetwork _network;
     private readonly Mailbox _mailbox;

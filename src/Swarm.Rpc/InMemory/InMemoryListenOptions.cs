@@ -2,7 +2,7 @@
 namespace Swarm.Rpc;
 
 /// <summary>Options for a listener on an <see cref="InMemoryNetwork"/>.</summary>
-public sealed class InMemoryListenOptions : CallerRules
+internal sealed class InMemoryListenOptions : CallerRules
 {
     /// <summary>
     /// Gets or sets whether the listener represents a control socket. Only clients on the same host can then connect, and they have the

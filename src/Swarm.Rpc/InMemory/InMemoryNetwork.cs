@@ -14,7 +14,7 @@ namespace Swarm.Rpc;
 /// All code runs in the mailboxes of the hosts and uses their clocks. It never uses the thread pool by itself. So a simulation with the
 /// same seed produces the same run. Thread-safe.
 /// </remarks>
-public sealed class InMemoryNetwork
+internal sealed class InMemoryNetwork
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, InMemoryListener> _listeners = new(StringComparer.Ordinal);

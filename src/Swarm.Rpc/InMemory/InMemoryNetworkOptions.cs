@@ -5,7 +5,7 @@ using Swarm.Security;
 namespace Swarm.Rpc;
 
 /// <summary>Options for an <see cref="InMemoryNetwork"/>. Do not change them after the network is created.</summary>
-public sealed class InMemoryNetworkOptions
+internal sealed class InMemoryNetworkOptions
 {
     /// <summary>Gets or sets the policy that controls delay, loss and resets. Default: null, so everything arrives immediately.</summary>
     public ILinkPolicy? Policy { get; set; }
@@ -34,7 +34,7 @@ public sealed class InMemoryNetworkOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (MaxMessageSize < 1024 || MaxResponseSize < 1024 || WindowMessages < 1 || MaxCallsPerConnection < 1)
         {

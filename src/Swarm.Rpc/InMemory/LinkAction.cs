@@ -2,7 +2,7 @@
 namespace Swarm.Rpc;
 
 /// <summary>Specifies what happens to a transmission on an <see cref="InMemoryNetwork"/>.</summary>
-public enum LinkAction
+internal enum LinkAction
 {
     /// <summary>The transmission arrives.</summary>
     Deliver,

@@ -4,7 +4,7 @@ namespace Swarm.Rpc;
 /// <summary>The decision of an <see cref="ILinkPolicy"/> about one transmission.</summary>
 /// <param name="Action">What happens to the transmission.</param>
 /// <param name="Delay">The delay from now. Transmissions in one direction of a connection never overtake each other.</param>
-public readonly record struct LinkDecision(LinkAction Action, TimeSpan Delay)
+internal readonly record struct LinkDecision(LinkAction Action, TimeSpan Delay)
 {
     /// <summary>Delivers the transmission after a delay.</summary>
     /// <param name="delay">The delay. Zero delivers it immediately.</param>

@@ -17,10 +17,10 @@ public sealed class ManagerPicker(SeededRandom random)
     public const int ObservationWeight = 10;
 
     /// <summary>The maximum absolute value of a weight.</summary>
-    public const int MaxWeight = 256;
+    internal const int MaxWeight = 256;
 
     /// <summary>The maximum number of managers. When it is reached, new managers are ignored.</summary>
-    public const int MaxPeers = 256;
+    internal const int MaxPeers = 256;
 
     private const double Smoothing = 0.5;
 

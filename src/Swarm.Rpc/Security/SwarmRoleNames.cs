@@ -26,7 +26,7 @@ public static class SwarmRoleNames
     /// <summary>Gets the organizational unit of a node's role.</summary>
     /// <param name="role">The role.</param>
     /// <returns><see cref="Manager"/> or <see cref="Worker"/>.</returns>
-    public static string OrganizationalUnit(NodeRole role) => role == NodeRole.Manager ? Manager : Worker;
+    internal static string OrganizationalUnit(NodeRole role) => role == NodeRole.Manager ? Manager : Worker;
 
     /// <summary>Gets the node role of an organizational unit.</summary>
     /// <param name="organizationalUnit">The organizational unit of the certificate.</param>

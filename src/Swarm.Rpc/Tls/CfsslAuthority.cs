@@ -18,7 +18,7 @@ namespace Swarm.Rpc;
 /// </summary>
 /// <param name="credentials">Returns the current credentials of this node. If they are null, the request has no client certificate.</param>
 /// <param name="time">The clock for the validity of server certificates. Default: the system clock.</param>
-public sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalAuthority
+internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimeProvider? time = null) : IExternalAuthority
 {
     /// <summary>The time limit for one request: 5 s, as in SwarmKit.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);

@@ -35,7 +35,7 @@ public sealed class InProcessExecutorOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(StopGracePeriod >= TimeSpan.Zero, nameof(StopGracePeriod), "must not be negative");
         Check(!string.IsNullOrWhiteSpace(ConfigurationSection), nameof(ConfigurationSection), "must not be empty");

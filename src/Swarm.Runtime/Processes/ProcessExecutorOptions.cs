@@ -74,7 +74,7 @@ public sealed class ProcessExecutorOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">An option is missing or out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(StateDirectory.Length > 0, nameof(StateDirectory), "must be given");
         CheckPath(StateDirectory, nameof(StateDirectory));

@@ -6,4 +6,4 @@ namespace Swarm.Scheduler;
 /// <summary>The move of a running task to another node. Immutable.</summary>
 /// <param name="Task">The task. Its node stops it after the new task runs.</param>
 /// <param name="ToNodeId">The id of the node for the new task.</param>
-public sealed record PlannedMove(ApiTask Task, string ToNodeId);
+internal sealed record PlannedMove(ApiTask Task, string ToNodeId);

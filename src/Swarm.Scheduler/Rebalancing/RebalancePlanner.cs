@@ -16,7 +16,7 @@ namespace Swarm.Scheduler;
 /// moves is empty, and no task moves back. The newest tasks move first, because they have done the least work.</para>
 /// </remarks>
 /// <param name="placer">The placer. Its nodes must contain all tasks. Afterwards they contain the moved tasks on their new nodes.</param>
-public sealed class RebalancePlanner(TaskPlacer placer)
+internal sealed class RebalancePlanner(TaskPlacer placer)
 {
     private readonly Dictionary<string, MovableService> _services = new(StringComparer.Ordinal);
     private readonly List<PlannedMove> _moves = [];

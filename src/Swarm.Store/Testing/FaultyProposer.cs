@@ -12,7 +12,7 @@ namespace Swarm.Store.Testing;
 /// start with an entry of the log itself, as in Raft. It can also end before earlier entries are committed. Everything happens in the
 /// mailbox.
 /// </remarks>
-public sealed class FaultyProposer : IProposer, IDisposable
+internal sealed class FaultyProposer : IProposer, IDisposable
 {
     private readonly Mailbox _mailbox;
     private readonly FaultyProposerOptions _options;

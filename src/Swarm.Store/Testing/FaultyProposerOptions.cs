@@ -24,7 +24,7 @@ public sealed class FaultyProposerOptions
 
     /// <summary>Checks the values of all options.</summary>
     /// <exception cref="ArgumentException">A value is out of its range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (FaultyTerms < 0 || MaxProposalsPerFaultyTerm < 1 || MaxDelay < TimeSpan.Zero)
         {

@@ -78,8 +78,9 @@ public sealed class SimulatedNetwork : ILinkPolicy
         Options.ResetProbability = 0;
     }
 
-    /// <inheritdoc/>
-    public LinkDecision Decide(string from, string to, int size)
+    LinkDecision ILinkPolicy.Decide(string from, string to, int size) => Decide(from, to, size);
+
+    internal LinkDecision Decide(string from, string to, int size)
     {
         if (from == to)
         {

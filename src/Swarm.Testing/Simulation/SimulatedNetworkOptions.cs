@@ -22,7 +22,7 @@ public sealed class SimulatedNetworkOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (MinDelay < TimeSpan.Zero || MaxDelay < MinDelay)
         {

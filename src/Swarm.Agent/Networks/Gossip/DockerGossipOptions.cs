@@ -25,7 +25,7 @@ public sealed class DockerGossipOptions
 
     /// <summary>Checks the values.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message names the option.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (Port is < 1 or > ushort.MaxValue)
         {

@@ -18,7 +18,7 @@ public sealed class NetworkDoctorOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (MaxNetworks is < 1 or > 256)
         {

@@ -77,7 +77,7 @@ public static class SpecText
     /// <param name="text">The fields.</param>
     /// <returns>The separate fields.</returns>
     /// <exception cref="SwarmException"><see cref="TextRules.Quote"/>: a closing quote is missing.</exception>
-    public static IReadOnlyList<string> SplitFields(string text)
+    internal static IReadOnlyList<string> SplitFields(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         var parts = new List<string>();

@@ -52,7 +52,7 @@ public sealed class ManagerStateDirectory
     internal bool HasKeys => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) && !_files.Exists(JoiningPath);
 
     /// <summary>True if the directory contains files of a manager, or of a manager that has not completed its join.</summary>
-    public bool HasState => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) || _files.Exists(JoiningPath);
+    internal bool HasState => _files.Exists(System.IO.Path.Combine(Path, ManagerKeys.FileName)) || _files.Exists(JoiningPath);
 
     private string JoiningPath => System.IO.Path.Combine(Path, JoiningName);
 

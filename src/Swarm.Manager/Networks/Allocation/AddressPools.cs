@@ -15,7 +15,7 @@ public static class AddressPools
     /// <param name="state">The state of the cluster.</param>
     /// <param name="spec">The spec of the new network. Its driver must be <c>overlay</c>.</param>
     /// <returns>The prefix length of the subnet that the network would not get. Null if the network gets all its subnets.</returns>
-    public static int? FindMissingSubnet(IStoreReader state, NetworkSpec spec)
+    internal static int? FindMissingSubnet(IStoreReader state, NetworkSpec spec)
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(spec);

@@ -13,7 +13,7 @@ public static class NetworkUsers
     /// <summary>Gets whether tasks with this endpoint must join the ingress network.</summary>
     /// <param name="endpoint">The requested endpoint of a service, or null.</param>
     /// <returns>True if at least one port is published on all nodes.</returns>
-    public static bool NeedsIngress(EndpointSpec? endpoint)
+    internal static bool NeedsIngress(EndpointSpec? endpoint)
     {
         for (int i = 0; i < endpoint?.Ports.Count; i++)
         {
@@ -29,7 +29,7 @@ public static class NetworkUsers
     /// <summary>Finds the network for published ports.</summary>
     /// <param name="state">The state of the cluster.</param>
     /// <returns>The network. Null if a user removed it.</returns>
-    public static Network? FindIngress(IStoreReader state)
+    internal static Network? FindIngress(IStoreReader state)
     {
         ArgumentNullException.ThrowIfNull(state);
         return state.GetByName<Network>(NetworkObjects.Ingress) is { } named && named.IsIngress()
@@ -44,7 +44,7 @@ public static class NetworkUsers
     /// A <see cref="Service"/>, or a <see cref="Swarm.Api.Objects.Task"/>: a container that a user attached, or a task that an update
     /// has not replaced yet. Null if the network can be removed, or does not exist.
     /// </returns>
-    public static IStoreObject? FindUser(IStoreReader state, string networkId)
+    internal static IStoreObject? FindUser(IStoreReader state, string networkId)
     {
         ArgumentNullException.ThrowIfNull(state);
         if (state.Get<Network>(networkId) is not { } network)

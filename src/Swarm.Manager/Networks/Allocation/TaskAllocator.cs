@@ -20,7 +20,7 @@ namespace Swarm.Orchestration;
 /// exhausted, the task stays NEW, and its status has the reason. The task continues when something becomes free. The orchestrators create
 /// tasks without networks as PENDING, so the allocator does not have to write them again.
 /// </remarks>
-public sealed class TaskAllocator : IController
+internal sealed class TaskAllocator : IController
 {
     /// <summary>The status message of a task that waits for a node.</summary>
     public const string PendingMessage = "pending task scheduling";

@@ -9,7 +9,7 @@ namespace Swarm.Orchestration;
 
 /// <summary>Removes the tasks of deleted services of any mode. Not thread-safe.</summary>
 /// <remarks>It sets their desired state to REMOVE. Then the agents stop the tasks, and the reaper deletes them.</remarks>
-public sealed class ServiceRemoval : IController
+internal sealed class ServiceRemoval : IController
 {
     // A service can have more tasks than a turn can write. So its tasks are read once, and not again in each turn.
     private readonly WorkQueue<string> _services = new();

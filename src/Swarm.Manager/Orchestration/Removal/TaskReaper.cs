@@ -15,7 +15,7 @@ namespace Swarm.Orchestration;
 /// These are stopped tasks with the desired state REMOVE, orphaned tasks without a service, and the oldest tasks of each slot beyond the
 /// history limit of the cluster. A job also has a limit for its runs.
 /// </remarks>
-public sealed class TaskReaper : IController
+internal sealed class TaskReaper : IController
 {
     private readonly OrchestrationOptions _options;
     private readonly WorkQueue<string> _deletable = new();

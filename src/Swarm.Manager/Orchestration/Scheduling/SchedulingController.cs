@@ -17,7 +17,7 @@ namespace Swarm.Orchestration;
 /// A rejected task is tried again only after a change that can help it. A task that must stop before it has a node becomes SHUTDOWN. Only
 /// READY and ACTIVE nodes get tasks. The node, the claims and the volumes of a task are written in one transaction.
 /// </remarks>
-public sealed class SchedulingController : IController
+internal sealed class SchedulingController : IController
 {
     private readonly PlacementQueue _queue;
     private readonly WorkQueue<string> _unwanted = new();

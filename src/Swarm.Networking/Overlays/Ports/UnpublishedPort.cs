@@ -10,4 +10,4 @@ namespace Swarm.Networking.Overlays;
 /// What happened, then what to do, without the last full stop. Empty if the host does not have the address of
 /// <see cref="PublishedPort.HostAddress"/>.
 /// </param>
-public sealed record UnpublishedPort(IpvsProtocol Protocol, ushort Port, string Reason);
+internal sealed record UnpublishedPort(IpvsProtocol Protocol, ushort Port, string Reason);

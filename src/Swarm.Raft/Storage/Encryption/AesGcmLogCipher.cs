@@ -19,7 +19,7 @@ namespace Swarm.Raft.Storage;
 public sealed class AesGcmLogCipher : ILogCipher, IDisposable
 {
     /// <summary>The size of a data key: 32 bytes.</summary>
-    public const int KeyBytes = 32;
+    internal const int KeyBytes = 32;
 
     internal const int SaltBytes = 16;
     internal const int TagBytes = 16;

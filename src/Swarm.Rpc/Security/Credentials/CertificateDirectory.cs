@@ -14,7 +14,7 @@ namespace Swarm.Security;
 public sealed class CertificateDirectory
 {
     /// <summary>The file name of the root certificates.</summary>
-    public const string RootFile = "swarm-root-ca.crt";
+    internal const string RootFile = "swarm-root-ca.crt";
 
     /// <summary>The file name of the root key. Only managers have this file.</summary>
     internal const string RootKeyFile = "swarm-root-ca.key";
@@ -53,7 +53,7 @@ public sealed class CertificateDirectory
 
     /// <summary>Gets whether the stored node key is encrypted. An encrypted key can only be read with a <see cref="Protector"/>.</summary>
     /// <exception cref="SwarmException">PermissionDenied or FailedPrecondition: the key file cannot be read.</exception>
-    public bool IsKeyEncrypted => Read(KeyFile) is { } key && EncryptedKeyPem.IsEncrypted(key);
+    internal bool IsKeyEncrypted => Read(KeyFile) is { } key && EncryptedKeyPem.IsEncrypted(key);
 
     /// <summary>Reads the credentials.</summary>
     /// <param name="expected">
@@ -112,7 +112,7 @@ public sealed class CertificateDirectory
     /// unlocked, or after its unlock key changed. If a crash interrupts it, the next load completes the work.
     /// </summary>
     /// <exception cref="SwarmException">See <see cref="Load"/> and <see cref="Save"/>.</exception>
-    public void Reprotect()
+    internal void Reprotect()
     {
         _ = Load();
         _ = LoadRoot();
@@ -149,7 +149,7 @@ public sealed class CertificateDirectory
     /// <summary>Writes the root certificate and its key. Only managers may call this method.</summary>
     /// <param name="root">The root certificate and its key.</param>
     /// <exception cref="SwarmException">The directory cannot be written.</exception>
-    public void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
+    internal void SaveRoot(CertificateKeyPair root) => Guard("write", () =>
     {
         MakeDirectory();
         foreach ((string name, ByteString content) in new[] { (RootKeyFile, Protect(root.KeyPem)), (RootFile, root.CertificatePem) })
@@ -164,7 +164,7 @@ public sealed class CertificateDirectory
     /// <summary>Reads the root certificate and its key.</summary>
     /// <returns>The root certificate and its key. Null if there is no root key.</returns>
     /// <exception cref="SwarmException">The files are damaged or cannot be read.</exception>
-    public CertificateKeyPair? LoadRoot()
+    internal CertificateKeyPair? LoadRoot()
     {
         ByteString? key = ReadKey(RootKeyFile, out bool isCurrent);
         if (key is null)
@@ -187,7 +187,7 @@ public sealed class CertificateDirectory
     }
 
     /// <summary>Deletes the root key. A manager that becomes a worker calls this method.</summary>
-    public void RemoveRootKey() => Guard("write", () =>
+    internal void RemoveRootKey() => Guard("write", () =>
     {
         if (Directory.Exists(Path))
         {

@@ -25,10 +25,10 @@ public sealed class NodeCredentials : IPeerCredentials
     public ByteString RootPem { get; }
 
     /// <summary>Gets the content of the certificate.</summary>
-    public NodeCertificateInfo Info { get; }
+    internal NodeCertificateInfo Info { get; }
 
     /// <summary>Gets the digest of the certificate, from <see cref="PemCertificates.GetDigest"/>.</summary>
-    public string Digest => field ??= PemCertificates.GetDigest(Pair.CertificatePem);
+    internal string Digest => field ??= PemCertificates.GetDigest(Pair.CertificatePem);
 
     /// <summary>Gets the id of the node.</summary>
     public string NodeId => Info.NodeId;
@@ -48,7 +48,7 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <summary>
     /// Gets the information about the certificate that a node sends to managers. With it, managers can follow a root rotation.
     /// </summary>
-    public NodeTLSInfo TlsInfo => new()
+    internal NodeTLSInfo TlsInfo => new()
     {
         TrustRoot = RootPem,
         CertIssuerSubject = Info.IssuerSubject,
@@ -78,7 +78,7 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <param name="issuer">Reads the certificate.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The new credentials.</returns>
-    public NodeCredentials WithRoot(ICertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
+    internal NodeCredentials WithRoot(ICertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
 
     /// <inheritdoc/>
     public override string ToString() =>

@@ -60,7 +60,7 @@ public sealed class ClusterCa
     public ByteString KeyPem => _root.KeyPem;
 
     /// <summary>Gets the SHA-256 hash of the root certificate's PEM bytes, as <c>sha256:HEX</c>.</summary>
-    public string Digest { get; }
+    internal string Digest { get; }
 
     /// <summary>Creates a certificate authority with a new root.</summary>
     /// <param name="issuer">Creates keys and signatures.</param>
@@ -71,7 +71,7 @@ public sealed class ClusterCa
     /// <summary>Computes the digest of a root certificate in the form that cluster objects contain.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>
     /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
-    public static string DigestOf(ByteString rootPem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(rootPem.Span));
+    internal static string DigestOf(ByteString rootPem) => "sha256:" + Convert.ToHexStringLower(SHA256.HashData(rootPem.Span));
 
     /// <summary>Creates a join token with a new secret. To rotate a token, create a new one.</summary>
     /// <returns>The token.</returns>
@@ -111,7 +111,7 @@ public sealed class ClusterCa
     /// <param name="now">The current time. The validity starts <see cref="Backdate"/> earlier.</param>
     /// <returns>The certificate in PEM.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the request is not valid.</exception>
-    public ByteString IssueClientCertificate(
+    internal ByteString IssueClientCertificate(
         ByteString requestPem, string clientId, bool isReadOnly, string organization, TimeSpan validity, DateTimeOffset now)
     {
         ArgumentException.ThrowIfNullOrEmpty(clientId);

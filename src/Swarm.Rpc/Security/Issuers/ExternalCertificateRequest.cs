@@ -9,7 +9,7 @@ namespace Swarm.Security;
 /// <param name="Subject">The subject of the new certificate. Null: the subject of the certificate request.</param>
 /// <param name="ServerNames">The DNS names of the new certificate. Empty for a client.</param>
 /// <param name="IsAuthority">True if the new certificate must be able to sign other certificates.</param>
-public sealed record ExternalCertificateRequest(
+internal sealed record ExternalCertificateRequest(
     ByteString RequestPem, CertificateSubject? Subject, IReadOnlyList<string> ServerNames, bool IsAuthority = false)
 {
     /// <summary>Creates the request for the certificate of a node.</summary>

@@ -8,7 +8,7 @@ namespace Swarm.Security;
 /// Requests certificates from a certificate authority outside of the cluster. The managers then do not need the key of the root
 /// certificate. Implementations are thread-safe.
 /// </summary>
-public interface IExternalAuthority
+internal interface IExternalAuthority
 {
     /// <summary>Checks whether the server of an authority is reachable and trusted.</summary>
     /// <param name="address">The address from the settings of the cluster.</param>

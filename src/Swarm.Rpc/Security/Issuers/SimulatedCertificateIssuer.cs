@@ -18,7 +18,7 @@ namespace Swarm.Security;
 /// both sides check them with <see cref="Verify"/>. So tokens, roles, expiry, renewal, changes of the root and other clusters work as with
 /// real certificates.
 /// </remarks>
-public sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertificateIssuer
+internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertificateIssuer
 {
     private const string Prefix = "-----BEGIN SIMULATED ";
 

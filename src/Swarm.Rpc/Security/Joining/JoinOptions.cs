@@ -32,7 +32,7 @@ public sealed class JoinOptions
 
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (MaxTries < 1 || MaxPolls < 1)
         {

@@ -15,7 +15,7 @@ namespace Swarm.Security;
 public sealed class JoinToken
 {
     /// <summary>The number of random bytes in the secret.</summary>
-    public const int SecretBytes = 16;
+    internal const int SecretBytes = 16;
 
     private const int DigestLength = 50;
     private const int SecretLength = 25;
@@ -33,7 +33,7 @@ public sealed class JoinToken
     public string Text { get; }
 
     /// <summary>Gets the digest of the root certificate, 50 characters in base 36.</summary>
-    public string RootDigest { get; }
+    internal string RootDigest { get; }
 
     /// <summary>Creates a token.</summary>
     /// <param name="rootPem">The exact bytes of the root certificates that managers send to joining nodes.</param>
@@ -119,7 +119,7 @@ public sealed class JoinToken
     /// <summary>Computes the digest of a root certificate in the form that tokens contain.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>
     /// <returns>50 characters in base 36.</returns>
-    public static string DigestOf(ByteString rootPem) => Base36.Format(SHA256.HashData(rootPem.Span), DigestLength);
+    internal static string DigestOf(ByteString rootPem) => Base36.Format(SHA256.HashData(rootPem.Span), DigestLength);
 
     /// <summary>
     /// Compares a token that a node sent with a stored token. The duration does not depend on the position of a difference, so it reveals
@@ -128,7 +128,7 @@ public sealed class JoinToken
     /// <param name="stored">The stored token. An empty token is never equal.</param>
     /// <param name="given">The token that the node sent.</param>
     /// <returns>True if they are equal.</returns>
-    public static bool FixedTimeEquals(string stored, string given) =>
+    internal static bool FixedTimeEquals(string stored, string given) =>
         stored.Length > 0 && CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(stored), Encoding.UTF8.GetBytes(given));
 
     /// <summary>Returns the token without its secret. You can log this text.</summary>

@@ -13,7 +13,7 @@ namespace Swarm.Security;
 public sealed class UnlockKey : IEquatable<UnlockKey>
 {
     /// <summary>The length of the key in bytes: 32.</summary>
-    public const int KeyBytes = 32;
+    internal const int KeyBytes = 32;
 
     private const string Prefix = "SWMKEY-1-";
     private const int EncodedLength = 43;
@@ -43,7 +43,7 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     /// <param name="bytes">Exactly <see cref="KeyBytes"/> bytes. They are copied.</param>
     /// <returns>The key.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the number of bytes is wrong.</exception>
-    public static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) => bytes.Length == KeyBytes
+    internal static UnlockKey FromBytes(ReadOnlySpan<byte> bytes) => bytes.Length == KeyBytes
         ? new UnlockKey(bytes.ToArray())
         : throw Invalid($"an unlock key must have {KeyBytes} bytes, but this key has {bytes.Length}");
 

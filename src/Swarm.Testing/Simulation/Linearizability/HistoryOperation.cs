@@ -10,7 +10,7 @@ namespace Swarm.Simulation;
 /// outcome is unknown.</param>
 /// <param name="Input">The request.</param>
 /// <param name="Output">The response. It has no meaning if the outcome is unknown.</param>
-public sealed record HistoryOperation<TInput, TOutput>(int Client, long Call, long Return, TInput Input, TOutput? Output)
+internal sealed record HistoryOperation<TInput, TOutput>(int Client, long Call, long Return, TInput Input, TOutput? Output)
 {
     /// <summary>Gets whether the outcome is unknown. Such an operation can take effect at any time after its call, or never.</summary>
     public bool IsOutcomeUnknown => Return == long.MaxValue;

@@ -4,7 +4,7 @@ namespace Swarm.Simulation;
 /// <summary>Records a concurrent history. Thread-safe. One counter creates all sequence numbers, so clocks do not matter.</summary>
 /// <typeparam name="TInput">The type of a request.</typeparam>
 /// <typeparam name="TOutput">The type of a response.</typeparam>
-public sealed class HistoryRecorder<TInput, TOutput>
+internal sealed class HistoryRecorder<TInput, TOutput>
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<long, (int Client, TInput Input)> _open = [];

@@ -6,7 +6,7 @@ namespace Swarm.Simulation;
 /// visited configurations and the partition by key of Lowe, "Testing for Linearizability" (2017). Thread-safe. It keeps no state between
 /// calls.
 /// </summary>
-public static class LinearizabilityChecker
+internal static class LinearizabilityChecker
 {
     /// <summary>Checks a history.</summary>
     /// <typeparam name="TState">The type of the model's state.</typeparam>

@@ -2,7 +2,7 @@
 namespace Swarm.Simulation;
 
 /// <summary>Limits for a check.</summary>
-public sealed class LinearizabilityOptions
+internal sealed class LinearizabilityOptions
 {
     /// <summary>
     /// Gets or sets the maximum number of stored states for all keys together: 2,000,000 by default, at least 1. Then the checker gives up.
@@ -21,7 +21,7 @@ public sealed class LinearizabilityOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
-    public void Validate()
+    internal void Validate()
     {
         if (MaxStates < 1 || Budget <= TimeSpan.Zero)
         {

@@ -6,4 +6,4 @@ namespace Swarm.Simulation;
 /// <param name="StatesExplored">The number of visited states, for all keys together.</param>
 /// <param name="Report">Empty if the history is linearizable. Otherwise the key, the longest possible order, and the operations that do not
 /// fit into it.</param>
-public sealed record LinearizabilityResult(LinearizabilityVerdict Verdict, long StatesExplored, string Report);
+internal sealed record LinearizabilityResult(LinearizabilityVerdict Verdict, long StatesExplored, string Report);

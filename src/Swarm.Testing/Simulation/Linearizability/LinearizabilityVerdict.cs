@@ -2,7 +2,7 @@
 namespace Swarm.Simulation;
 
 /// <summary>The verdict of the checker. Only <see cref="Linearizable"/> is a success.</summary>
-public enum LinearizabilityVerdict
+internal enum LinearizabilityVerdict
 {
     /// <summary>There was no result within the limits. This is not a success.</summary>
     GaveUp,

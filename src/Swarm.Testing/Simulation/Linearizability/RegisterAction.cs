@@ -2,7 +2,7 @@
 namespace Swarm.Simulation;
 
 /// <summary>The kind of an operation on a register.</summary>
-public enum RegisterAction
+internal enum RegisterAction
 {
     /// <summary>Returns the value.</summary>
     Read,

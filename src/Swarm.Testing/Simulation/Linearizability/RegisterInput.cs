@@ -6,4 +6,4 @@ namespace Swarm.Simulation;
 /// <param name="Action">The kind of operation.</param>
 /// <param name="Value">The new value.</param>
 /// <param name="Expected">The expected value, for a compare-and-set.</param>
-public readonly record struct RegisterInput(string Key, RegisterAction Action, long Value = 0, long Expected = 0);
+internal readonly record struct RegisterInput(string Key, RegisterAction Action, long Value = 0, long Expected = 0);

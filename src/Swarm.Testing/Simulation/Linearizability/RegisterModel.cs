@@ -8,7 +8,7 @@ namespace Swarm.Simulation;
 /// The output of a read is the value. The output of a compare-and-set is 1 if the value was set, otherwise 0. The output of a write is
 /// ignored.
 /// </remarks>
-public sealed class RegisterModel : ISequentialModel<long, RegisterInput, long>
+internal sealed class RegisterModel : ISequentialModel<long, RegisterInput, long>
 {
     /// <inheritdoc/>
     public long Initial => 0;

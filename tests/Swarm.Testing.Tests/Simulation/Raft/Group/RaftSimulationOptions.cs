@@ -49,7 +49,7 @@ public sealed class RaftSimulationOptions
 
     /// <summary>Checks the options.</summary>
     /// <exception cref="ArgumentException">An option is out of range. The message contains its name.</exception>
-    public void Validate()
+    internal void Validate()
     {
         Check(Duration > TimeSpan.Zero, nameof(Duration), "must be more than zero");
         Check(Members is >= 0 and <= 7, nameof(Members), "must be from 0 to 7");
