@@ -18,8 +18,8 @@ namespace Swarm.EngineApi;
 /// </summary>
 /// <remarks>
 /// Reads use the stored objects of this manager without a copy, because waiting clients request large lists five times per second. Changes
-/// are calls of the control API in memory. Such a call copies its request, so no stored object can change. It also checks the size of the
-/// request, and reaches the leader.
+/// call the control API of this manager with objects, not bytes. Such a call copies its request, so no stored object can change. It also
+/// checks the size of the request, and reaches the leader.
 /// </remarks>
 internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 {

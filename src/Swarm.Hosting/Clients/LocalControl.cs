@@ -8,7 +8,9 @@ using Swarm.Security;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Connects the host program with the manager in the same process. Calls go to the local services of the manager in memory.
+/// Connects the host program with the manager in the same process. The local services of the manager receive a copy of each request
+/// object, and the caller receives a copy of each response. Nothing is serialized. Permissions, limits, deadlines and errors work as on
+/// every in-memory network.
 /// </summary>
 internal sealed class LocalControl : IAsyncDisposable
 {
@@ -18,7 +20,8 @@ internal sealed class LocalControl : IAsyncDisposable
 
     public LocalControl(SwarmManager manager, NodeCredentialsSource credentials, IMailboxFactory mailboxes)
     {
-        InMemoryHost host = new InMemoryNetwork().AddHost("in-process", mailboxes.Create("in-process/client"));
+        var network = new InMemoryNetwork(new InMemoryNetworkOptions { PassesObjects = true });
+        InMemoryHost host = network.AddHost("in-process", mailboxes.Create("in-process/client"));
         _listener = host.Listen(
             Address, manager.LocalServices, credentials, mailboxes.Create("in-process/control"), new InMemoryListenOptions { IsLocal = true });
         _connection = host.CreateConnector(RpcTrust.Unverified).Connect(Address, SwarmRoleNames.Manager);

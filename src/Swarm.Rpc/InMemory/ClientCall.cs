@@ -4,7 +4,7 @@ using Swarm.Core;
 
 namespace Swarm.Rpc.InMemory;
 
-/// <summary>The client side of a call: its streams as bytes, its status and its deadline. Thread-safe.</summary>
+/// <summary>The client side of a call: its streams, its status and its deadline. Thread-safe.</summary>
 internal sealed class ClientCall : IDisposable
 {
     private readonly Lock _gate = new();
@@ -60,7 +60,7 @@ internal sealed class ClientCall : IDisposable
     public Metadata Trailers => _status is null ? throw new InvalidOperationException("the call has not ended yet") : _trailers;
 
     /// <summary>Sends a message. Waits until the window has space.</summary>
-    public async Task WriteAsync(byte[] message)
+    public async Task WriteAsync(Packet message)
     {
         if (_halfClosed)
         {
@@ -68,7 +68,7 @@ internal sealed class ClientCall : IDisposable
         }
 
         await SendWindow.AcquireAsync();
-        _link.SendToServer(message.Length, () => _server?.Inbox.Put(message));
+        _link.SendToServer(message.Size, () => _server?.Inbox.Put(message));
     }
 
     public void Complete()

@@ -40,7 +40,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
     {
         ClientCall call = Begin(method, callOptions);
         return new AsyncClientStreamingCall<TRequest, TResponse>(
-            new Writer<TRequest>(call, method.RequestMarshaller, options.MaxMessageSize),
+            new Writer<TRequest>(call, method.RequestMarshaller, options),
             ReadResponseAsync(call, method.ResponseMarshaller),
             call.Headers,
             () => call.Status,
@@ -53,7 +53,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
     {
         ClientCall call = Begin(method, callOptions);
         return new AsyncDuplexStreamingCall<TRequest, TResponse>(
-            new Writer<TRequest>(call, method.RequestMarshaller, options.MaxMessageSize),
+            new Writer<TRequest>(call, method.RequestMarshaller, options),
             new InboxReader<TResponse>(call.Inbox, method.ResponseMarshaller),
             call.Headers,
             () => call.Status,
@@ -80,26 +80,26 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
         where TRequest : class
         where TResponse : class
     {
-        Task sent = call.WriteAsync(Marshalling.Write(method.RequestMarshaller, request, options.MaxMessageSize));
+        Task sent = call.WriteAsync(Packet.Of(request, method.RequestMarshaller, options.MaxMessageSize, options.PassesObjects));
         _ = sent.Exception;
         call.Complete();
     }
 
     private static async Task<T> ReadResponseAsync<T>(ClientCall call, Marshaller<T> marshaller)
     {
-        byte[] bytes = await call.Inbox.ReadAsync()
+        Packet response = await call.Inbox.ReadAsync()
             ?? throw new RpcException(new Status(StatusCode.Internal, "the server ended the call without a response"));
 
         // The response is valid only if the status at the end is OK.
         await call.Inbox.ReadAsync();
-        return Marshalling.Read(marshaller, bytes);
+        return response.Open(marshaller);
     }
 
-    private sealed class Writer<T>(ClientCall call, Marshaller<T> marshaller, int maxSize) : IClientStreamWriter<T>
+    private sealed class Writer<T>(ClientCall call, Marshaller<T> marshaller, InMemoryNetworkOptions options) : IClientStreamWriter<T>
     {
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task WriteAsync(T message) => call.WriteAsync(Marshalling.Write(marshaller, message, maxSize));
+        public Task WriteAsync(T message) => call.WriteAsync(Packet.Of(message, marshaller, options.MaxMessageSize, options.PassesObjects));
 
         public Task WriteAsync(T message, CancellationToken cancellationToken)
         {

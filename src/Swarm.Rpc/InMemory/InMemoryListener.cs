@@ -17,7 +17,7 @@ internal sealed class InMemoryListener(
 
     public string Key => key;
 
-    public MethodTable Methods { get; } = new(network.Options.MaxResponseSize);
+    public MethodTable Methods { get; } = new(network.Options);
 
     public bool IsClosed { get; private set; }
 
@@ -73,8 +73,8 @@ internal sealed class InMemoryListener(
     }
 }
 
-/// <summary>The methods of a listener, as functions that process bytes.</summary>
-internal sealed class MethodTable(int maxSize) : ServiceBinderBase
+/// <summary>The methods of a listener, as functions that process packets.</summary>
+internal sealed class MethodTable(InMemoryNetworkOptions options) : ServiceBinderBase
 {
     private readonly Dictionary<string, Func<ServerCall, ServerContext, Task>> _methods = new(StringComparer.Ordinal);
 
@@ -111,12 +111,12 @@ internal sealed class MethodTable(int maxSize) : ServiceBinderBase
             new InboxReader<TRequest>(call.Inbox, method.RequestMarshaller), new Writer<TResponse>(this, call, method.ResponseMarshaller), context));
 
     private static async Task<T> ReadOneAsync<T>(ServerCall call, Marshaller<T> marshaller) =>
-        await call.Inbox.ReadAsync() is { } bytes
-            ? Marshalling.Read(marshaller, bytes)
+        await call.Inbox.ReadAsync() is { } request
+            ? request.Open(marshaller)
             : throw new RpcException(new Status(StatusCode.Internal, "the call ended before its request arrived"));
 
     private Task WriteAsync<T>(ServerCall call, Marshaller<T> marshaller, T message) =>
-        call.WriteAsync(Marshalling.Write(marshaller, message, maxSize));
+        call.WriteAsync(Packet.Of(message, marshaller, options.MaxResponseSize, options.PassesObjects));
 
     private sealed class Writer<T>(MethodTable table, ServerCall call, Marshaller<T> marshaller) : IServerStreamWriter<T>
     {

@@ -32,6 +32,9 @@ public sealed class InMemoryNetworkOptions
     /// </summary>
     public int MaxCallsPerConnection { get; set; } = 1000;
 
+    /// <summary>Gets whether the receiver of a protobuf message gets a copy of the object. If false, the message is serialized and parsed.</summary>
+    internal bool PassesObjects { get; init; }
+
     /// <summary>Validates the options.</summary>
     /// <exception cref="ArgumentException">A value is out of range.</exception>
     public void Validate()

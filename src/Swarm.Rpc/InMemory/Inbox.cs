@@ -16,12 +16,12 @@ namespace Swarm.Rpc.InMemory;
 internal sealed class Inbox(Mailbox mailbox, Action taken)
 {
     private readonly Lock _gate = new();
-    private readonly Queue<byte[]> _messages = new();
+    private readonly Queue<Packet> _messages = new();
     private readonly bool _inPlace = mailbox is not ThreadPoolMailbox;
     private Waiter? _waiter;
     private Func<Exception?>? _end;
 
-    public void Put(byte[] message)
+    public void Put(Packet message)
     {
         Waiter? waiter;
         lock (_gate)
@@ -89,14 +89,14 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
     /// <param name="take">Receives the message.</param>
     /// <param name="cancellationToken">Cancels the wait, not the stream.</param>
     /// <returns>False at the end of the stream.</returns>
-    public Task<bool> MoveNextAsync(Action<byte[]> take, CancellationToken cancellationToken)
+    public Task<bool> MoveNextAsync(Action<Packet> take, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
         {
             return Task.FromCanceled<bool>(cancellationToken);
         }
 
-        byte[]? message;
+        Packet? message;
         Waiter waiter;
         lock (_gate)
         {
@@ -130,9 +130,9 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
     }
 
     /// <summary>Reads the next message. Returns null at the end of the stream.</summary>
-    public async Task<byte[]?> ReadAsync()
+    public async Task<Packet?> ReadAsync()
     {
-        byte[]? message = null;
+        Packet? message = null;
         await MoveNextAsync(m => message = m, CancellationToken.None);
         return message;
     }
@@ -183,11 +183,11 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
         }
     }
 
-    private sealed class Waiter(Action<byte[]> take, TaskCreationOptions options)
+    private sealed class Waiter(Action<Packet> take, TaskCreationOptions options)
     {
         public TaskCompletionSource<bool> Done { get; } = new(options);
 
-        public Action<byte[]> Take { get; } = take;
+        public Action<Packet> Take { get; } = take;
 
         public CancellationTokenRegistration Registration { get; set; }
     }
@@ -197,12 +197,12 @@ internal sealed class Inbox(Mailbox mailbox, Action taken)
 internal sealed class InboxReader<T> : IAsyncStreamReader<T>
 {
     private readonly Inbox _inbox;
-    private readonly Action<byte[]> _take;
+    private readonly Action<Packet> _take;
 
     public InboxReader(Inbox inbox, Marshaller<T> marshaller)
     {
         _inbox = inbox;
-        _take = bytes => Current = Marshalling.Read(marshaller, bytes);
+        _take = packet => Current = packet.Open(marshaller);
     }
 
     public T Current { get; private set; } = default!;

@@ -83,7 +83,7 @@ internal sealed class ServerCall
         _link.SendToClient(0, () => _client.OnHeaders(headers));
     }
 
-    public async Task WriteAsync(byte[] message)
+    public async Task WriteAsync(Packet message)
     {
         if (!_headersSent)
         {
@@ -91,7 +91,7 @@ internal sealed class ServerCall
         }
 
         await SendWindow.AcquireAsync();
-        _link.SendToClient(message.Length, () => _client.Inbox.Put(message));
+        _link.SendToClient(message.Size, () => _client.Inbox.Put(message));
     }
 
     private async Task RunAsync(Func<ServerCall, ServerContext, Task> handler, ServerContext context)

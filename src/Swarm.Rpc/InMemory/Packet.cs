@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers;
+using Google.Protobuf;
+using Grpc.Core;
+
+namespace Swarm.Rpc.InMemory;
+
+/// <summary>
+/// A message on its way: its bytes, or a deep copy of the object. So the sender and the receiver never share an object that can change.
+/// </summary>
+internal sealed class Packet
+{
+    private readonly object _content;
+
+    private Packet(object content, int size) => (_content, Size) = (content, size);
+
+    /// <summary>Gets the size that the message has on a real network.</summary>
+    public int Size { get; }
+
+    /// <summary>Creates the packet for a message. The sender can change its message afterwards.</summary>
+    /// <exception cref="RpcException">ResourceExhausted: the message is too large.</exception>
+    public static Packet Of<T>(T message, Marshaller<T> marshaller, int maxSize, bool asObject)
+    {
+        if (asObject && message is IMessage protobuf and IDeepCloneable<T> original)
+        {
+            int size = CheckSize(protobuf.CalculateSize(), maxSize);
+            return new Packet(original.Clone()!, size);
+        }
+
+        var context = new Serialization();
+        marshaller.ContextualSerializer(message, context);
+        byte[] bytes = context.Result();
+        return new Packet(bytes, CheckSize(bytes.Length, maxSize));
+    }
+
+    /// <summary>Gets the message. It belongs to the receiver, so call this only once.</summary>
+    public T Open<T>(Marshaller<T> marshaller) => _content switch
+    {
+        byte[] bytes => marshaller.ContextualDeserializer(new Deserialization(bytes)),
+        T message => message,
+
+        // The two sides use different types for the same bytes, as the stream of networks does.
+        _ => marshaller.ContextualDeserializer(new Deserialization(((IMessage)_content).ToByteArray())),
+    };
+
+    private static int CheckSize(int size, int maxSize) => size <= maxSize ? size
+        : throw new RpcException(new Status(StatusCode.ResourceExhausted, $"the message has {size} bytes, but the limit is {maxSize}"));
+
+    private sealed class Serialization : SerializationContext
+    {
+        private readonly ArrayBufferWriter<byte> _writer = new();
+        private byte[]? _payload;
+
+        public byte[] Result() => _payload ?? _writer.WrittenSpan.ToArray();
+
+        public override void Complete(byte[] payload) => _payload = payload;
+
+        public override IBufferWriter<byte> GetBufferWriter() => _writer;
+
+        public override void Complete()
+        {
+        }
+
+        public override void SetPayloadLength(int payloadLength)
+        {
+        }
+    }
+
+    private sealed class Deserialization(byte[] bytes) : DeserializationContext
+    {
+        public override int PayloadLength => bytes.Length;
+
+        public override byte[] PayloadAsNewBuffer() => [.. bytes];
+
+        public override ReadOnlySequence<byte> PayloadAsReadOnlySequence() => new(bytes);
+    }
+}

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Tests the calls of a program to the manager in its own process. They pass objects, not bytes.</summary>
+public sealed class LocalCallTests : IAsyncDisposable
+{
+    private readonly ManagerKit _kit = new();
+    private int _conversions;
+
+    private static CallOptions Options => new(cancellationToken: TestContext.Current.CancellationToken);
+
+    public ValueTask DisposeAsync() => _kit.DisposeAsync();
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public async Task CallAndStream_OnLeaderOrFollower_SerializeNothing(int index)
+    {
+        SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
+        var watch = new Method<WatchRequest, WatchMessage>(
+            MethodType.ServerStreaming, Watch.Descriptor.FullName, "Watch", Counted(WatchRequest.Parser), Counted(WatchMessage.Parser));
+        var configs = new WatchRequest { Entries = { new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.Create } } };
+        using AsyncServerStreamingCall<WatchMessage> events = node.Client.Invoker.AsyncServerStreamingCall(watch, null, Options, configs);
+        Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
+
+        CreateConfigResponse response = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
+
+        Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
+        Assert.Equal(response.Config.Id, Assert.Single(events.ResponseStream.Current.Events).Object.Config.Id);
+        Assert.Equal(0, _conversions);
+    }
+
+    [Fact]
+    public async Task Request_ChangedWhileTheCallRuns_DoesNotChangeTheStore()
+    {
+        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+        CreateConfigRequest request = Request(1);
+        ConfigSpec sent = request.Spec.Clone();
+        Task<CreateConfigResponse> call = CreateAsync(node, request, CreateConfigResponse.Parser);
+
+        request.Spec.Annotations.Labels["changed"] = "early";
+        await call;
+        request.Spec.Annotations.Labels["changed"] = "late";
+
+        Assert.Equal(sent, Stored(node).Spec);
+    }
+
+    [Fact]
+    public async Task Response_ChangedByTheCaller_DoesNotChangeTheStore()
+    {
+        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+        CreateConfigResponse created = await CreateAsync(node, Request(1), CreateConfigResponse.Parser);
+        ListConfigsResponse listed = await new Control.ControlClient(node.Client.Invoker).ListConfigsAsync(new ListConfigsRequest(), Options);
+
+        created.Config.Spec.Annotations.Labels["created"] = "changed";
+        listed.Configs[0].Spec.Annotations.Labels["listed"] = "changed";
+
+        Assert.Equal(Request(1).Spec, Stored(node).Spec);
+    }
+
+    [Fact]
+    public async Task Request_AboveTheSizeLimit_IsRejectedWithItsSizeInBytes()
+    {
+        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+        CreateConfigRequest request = Request(SwarmDefaults.MaxMessageSize);
+
+        RpcException e = await Assert.ThrowsAsync<RpcException>(() => CreateAsync(node, request, CreateConfigResponse.Parser));
+
+        string text = $"the message has {request.ToByteArray().Length} bytes, but the limit is {SwarmDefaults.MaxMessageSize}";
+        Assert.Equal((StatusCode.ResourceExhausted, text), (e.StatusCode, e.Status.Detail));
+    }
+
+    [Fact]
+    public async Task Response_ReadAsAnotherTypeWithTheSameFields_IsConverted()
+    {
+        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+
+        GetConfigResponse response = await CreateAsync(node, Request(1), GetConfigResponse.Parser);
+
+        Assert.Equal(Stored(node).Id, response.Config.Id);
+        Assert.Equal(1, _conversions);
+    }
+
+    private static CreateConfigRequest Request(int size) =>
+        new() { Spec = new ConfigSpec { Annotations = new Annotations { Name = "settings" }, Data = ByteString.CopyFrom(new byte[size]) } };
+
+    private static Config Stored(SwarmNode node) => node.Manager!.Writer.Committed.All<Config>().Single();
+
+    private async Task<T> CreateAsync<T>(SwarmNode node, CreateConfigRequest request, MessageParser<T> parser)
+        where T : class, IMessage<T>
+    {
+        var method = new Method<CreateConfigRequest, T>(
+            MethodType.Unary, Control.Descriptor.FullName, "CreateConfig", Counted(CreateConfigRequest.Parser), Counted(parser));
+        return await node.Client.Invoker.AsyncUnaryCall(method, null, Options, request);
+    }
+
+    private Marshaller<T> Counted<T>(MessageParser<T> parser)
+        where T : IMessage<T> => Marshallers.Create(message => Count(message.ToByteArray()), bytes => Count(parser.ParseFrom(bytes)));
+
+    private T Count<T>(T value)
+    {
+        Interlocked.Increment(ref _conversions);
+        return value;
+    }
+}
