@@ -25,7 +25,8 @@ public sealed class LocalCallTests : IAsyncDisposable
         SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
         var watch = new Method<WatchRequest, WatchMessage>(
             MethodType.ServerStreaming, Watch.Descriptor.FullName, "Watch", Counted(WatchRequest.Parser), Counted(WatchMessage.Parser));
-        var configs = new WatchRequest { Entries = { new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.Create } } };
+        var entry = new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate };
+        var configs = new WatchRequest { Entries = { entry } };
         using AsyncServerStreamingCall<WatchMessage> events = node.Client.Invoker.AsyncServerStreamingCall(watch, null, Options, configs);
         Assert.True(await events.ResponseStream.MoveNext(Options.CancellationToken));
 
