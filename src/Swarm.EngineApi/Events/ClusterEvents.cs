@@ -1,6 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Threading.Channels;
 using Microsoft.Extensions.Hosting;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Systems;
 using Swarm.Manager;
@@ -179,4 +184,127 @@ internal sealed class EventSubscription(EventFilter filter, IEnumerable<DockerEv
 
     /// <inheritdoc/>
     public void Dispose() => onDisposed(this);
+}
+
+/// <summary>Selects events as Docker does. Immutable.</summary>
+/// <param name="filters">The filters of the client. Docker ignores unknown keys.</param>
+internal sealed class EventFilter(Filters filters)
+{
+    // Each key matches events of all types: the filter 'container=web' also selects events of a service with this name.
+    private static readonly string[] ObjectKeys =
+        ["daemon", "container", "plugin", "volume", "network", "node", "service", "secret", "config"];
+
+    // The actions of these events continue after a colon.
+    private static readonly string[] LongActions = ["health_status", "exec_create", "exec_start"];
+
+    /// <summary>Gets whether the client receives an event of the cluster.</summary>
+    public bool Matches(DockerEvent e)
+    {
+        string name = e.Actor.Attributes.GetValueOrDefault("name", "");
+        return MatchesAction(e.Action)
+            && filters.Matches("type", e.Type)
+            && filters.Matches("scope", e.Scope)
+            && filters.Matches("image", e.Actor.Id)
+            && filters.MatchesLabels("label", e.Actor.Attributes)
+            && Array.TrueForAll(ObjectKeys, key => filters.MatchesPrefix(key, e.Actor.Id) || filters.MatchesPrefix(key, name));
+    }
+
+    private bool MatchesAction(string action) =>
+        filters["event"].Intersect(LongActions).Any() ? filters.MatchesPrefix("event", action) : filters.Matches("event", action);
+}
+
+/// <summary>Converts changes of stored objects into Docker's events. Pure.</summary>
+internal static class EventMapping
+{
+    /// <summary>The kinds of objects that have events.</summary>
+    public static readonly ObjectKind[] Kinds =
+        [ObjectKind.Node, ObjectKind.Service, ObjectKind.Network, ObjectKind.Secret, ObjectKind.Config];
+
+    private const long NanosecondsPerSecond = 1_000_000_000;
+
+    /// <summary>Describes a change of an object whose kind is in <see cref="Kinds"/>.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="now">The current time in nanoseconds. Removed objects have no other time.</param>
+    public static DockerEvent Describe(StoreChange change, long now)
+    {
+        IStoreObject o = change.Subject;
+
+        // Unlike in Docker's lists, a name in the spec of a node has priority over its host name.
+        string name = o.Name.Length > 0 ? o.Name : ObjectNaming.GetName(o);
+        var attributes = new Dictionary<string, string>(StringComparer.Ordinal) { ["name"] = name };
+        if (change is { Old: Node oldNode, New: Node node })
+        {
+            AddDifferences(attributes, oldNode, node);
+        }
+        else if (change is { Old: Service oldService, New: Service service })
+        {
+            AddDifferences(attributes, oldService, service);
+        }
+
+        (string action, long time) = change.Action switch
+        {
+            ChangeAction.Create => ("create", UnixTime.FromTimestamp(o.Meta?.CreatedAt)),
+            ChangeAction.Remove => ("remove", now),
+            _ => ("update", UnixTime.FromTimestamp(o.Meta?.UpdatedAt)),
+        };
+        return new DockerEvent
+        {
+            Type = EnumText.Write(o.Kind),
+            Action = action,
+            Actor = new DockerEventActor { Id = o.Id, Attributes = attributes },
+            Scope = "swarm",
+            Time = time / NanosecondsPerSecond,
+            TimeNano = time,
+        };
+    }
+
+    private static void AddDifferences(Dictionary<string, string> attributes, Node old, Node node)
+    {
+        Add(attributes, "availability", GetAvailability(old), GetAvailability(node));
+        Add(attributes, "role", EnumText.Write(old.Role), EnumText.Write(node.Role));
+        Add(attributes, "state", GetState(old), GetState(node));
+    }
+
+    private static void AddDifferences(Dictionary<string, string> attributes, Service old, Service service)
+    {
+        if (old.Spec?.Task?.Container is { } oldContainer && service.Spec?.Task?.Container is { } container)
+        {
+            Add(attributes, "image", oldContainer.Image, container.Image);
+        }
+
+        if (old.Spec?.Replicated is { } oldReplicated && service.Spec?.Replicated is { } replicated)
+        {
+            Add(
+                attributes,
+                "replicas",
+                oldReplicated.Replicas.ToString(CultureInfo.InvariantCulture),
+                replicated.Replicas.ToString(CultureInfo.InvariantCulture));
+        }
+
+        if (old.UpdateStatus is not null && service.UpdateStatus is not null)
+        {
+            Add(attributes, "updatestate", GetState(old.UpdateStatus), GetState(service.UpdateStatus));
+        }
+        else if (service.UpdateStatus is not null)
+        {
+            attributes["updatestate.new"] = GetState(service.UpdateStatus);
+        }
+    }
+
+    private static void Add(Dictionary<string, string> attributes, string name, string old, string value)
+    {
+        if (old != value)
+        {
+            attributes[name + ".old"] = old;
+            attributes[name + ".new"] = value;
+        }
+    }
+
+    private static string GetAvailability(Node node) => EnumText.Write(node.Spec?.Availability ?? NodeSpec.Types.Availability.Active);
+
+    private static string GetState(Node node) => EnumText.Write(node.Status?.State ?? NodeStatus.Types.State.Unknown);
+
+    // For example, rollback_started.
+    private static string GetState(UpdateStatus status) =>
+        EnumText.Write(status.State).Replace("rollback", "rollback_", StringComparison.Ordinal);
 }

@@ -1,9 +1,21 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
 using System.Collections;
+using System.Globalization;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Images;
+using Swarm.EngineApi.Networks;
+using Swarm.EngineApi.Nodes;
+using Swarm.EngineApi.Objects;
+using Swarm.EngineApi.Secrets;
+using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Systems;
+using Swarm.EngineApi.Tasks;
+using Swarm.EngineApi.Volumes;
 
 namespace Swarm.EngineApi.Json;
 
@@ -106,4 +118,220 @@ internal static class EngineJson
             };
         }
     }
+}
+
+/// <summary>The bodies of all requests and responses. Their parts need no line here.</summary>
+[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
+[JsonSerializable(typeof(string))]
+[JsonSerializable(typeof(List<JsonElement>))]
+[JsonSerializable(typeof(DockerError))]
+[JsonSerializable(typeof(DockerCreated))]
+[JsonSerializable(typeof(DockerSwarmInfo))]
+[JsonSerializable(typeof(DockerInitRequest))]
+[JsonSerializable(typeof(DockerJoinRequest))]
+[JsonSerializable(typeof(DockerUnlockKey))]
+[JsonSerializable(typeof(List<DockerNode>))]
+[JsonSerializable(typeof(List<DockerService>))]
+[JsonSerializable(typeof(DockerServiceCreated))]
+[JsonSerializable(typeof(DockerServiceUpdated))]
+[JsonSerializable(typeof(List<DockerTask>))]
+[JsonSerializable(typeof(List<DockerData<DockerSecretSpec>>))]
+[JsonSerializable(typeof(List<DockerData<DockerConfigSpec>>))]
+[JsonSerializable(typeof(DockerNetworkResource))]
+[JsonSerializable(typeof(DockerNetworkRequest))]
+[JsonSerializable(typeof(DockerNetworkCreated))]
+[JsonSerializable(typeof(DockerNetworksPruned))]
+[JsonSerializable(typeof(DockerVolume))]
+[JsonSerializable(typeof(DockerVolumeList))]
+[JsonSerializable(typeof(DockerVolumeRequest))]
+[JsonSerializable(typeof(DockerVolumeUpdate))]
+[JsonSerializable(typeof(DockerDistribution))]
+[JsonSerializable(typeof(DockerVersion))]
+[JsonSerializable(typeof(DockerDiskUsage))]
+[JsonSerializable(typeof(DockerEvent))]
+internal sealed partial class DockerJson : JsonSerializerContext;
+
+/// <summary>Writes labels and options in the order of their names, as Go does. Reads null values as empty texts.</summary>
+internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
+{
+    /// <inheritdoc/>
+    public override Dictionary<string, string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+    {
+        if (reader.TokenType != JsonTokenType.StartObject)
+        {
+            // The library adds the message.
+            throw new JsonException();
+        }
+
+        var map = new Dictionary<string, string>(StringComparer.Ordinal);
+        while (reader.Read() && reader.TokenType != JsonTokenType.EndObject)
+        {
+            string name = reader.GetString()!;
+            reader.Read();
+            map[name] = reader.GetString() ?? "";
+        }
+
+        return map;
+    }
+
+    /// <inheritdoc/>
+    public override void Write(Utf8JsonWriter writer, Dictionary<string, string> value, JsonSerializerOptions options)
+    {
+        writer.WriteStartObject();
+        foreach ((string name, string text) in value.OrderBy(static item => item.Key, StringComparer.Ordinal))
+        {
+            writer.WriteString(name, text);
+        }
+
+        writer.WriteEndObject();
+    }
+}
+
+/// <summary>Reads null as an empty text, as Go does. So the texts of received messages are never null.</summary>
+internal sealed class GoTextConverter : JsonConverter<string>
+{
+    /// <inheritdoc/>
+    public override bool HandleNull => true;
+
+    /// <inheritdoc/>
+    public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetString() ?? "";
+
+    /// <inheritdoc/>
+    public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) => writer.WriteStringValue(value);
+
+    /// <inheritdoc/>
+    public override string ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        reader.GetString()!;
+
+    /// <inheritdoc/>
+    public override void WriteAsPropertyName(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
+        writer.WritePropertyName(value);
+}
+
+/// <summary>Writes numbers with a fraction in the form of Go: 0.00001, not 1E-05. Reads null as 0.</summary>
+internal sealed class GoFloatConverter : JsonConverter<float>
+{
+    /// <inheritdoc/>
+    public override bool HandleNull => true;
+
+    /// <summary>Formats a number.</summary>
+    public static string Format(float value)
+    {
+        // Both languages use the fewest digits that identify the number. Go uses exponents only outside of this range.
+        string text = value.ToString(CultureInfo.InvariantCulture);
+        return value == 0 || MathF.Abs(value) is >= 1e-6f and < 1e21f
+            ? decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture).ToString(CultureInfo.InvariantCulture)
+            : text.Replace("E-0", "e-", StringComparison.Ordinal).Replace('E', 'e');
+    }
+
+    /// <inheritdoc/>
+    public override float Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        reader.TokenType == JsonTokenType.Null ? 0 : reader.GetSingle();
+
+    /// <inheritdoc/>
+    public override void Write(Utf8JsonWriter writer, float value, JsonSerializerOptions options) => writer.WriteRawValue(Format(value));
+}
+
+/// <summary>
+/// Reads null as the default value, as Go does. Many clients send null for values that they do not set.
+/// </summary>
+/// <typeparam name="T">The type of the value.</typeparam>
+/// <param name="values">Reads and writes all other values.</param>
+internal sealed class NullAsDefaultConverter<T>(JsonConverter<T> values) : JsonConverter<T>
+    where T : struct
+{
+    /// <inheritdoc/>
+    public override bool HandleNull => true;
+
+    /// <inheritdoc/>
+    public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        reader.TokenType == JsonTokenType.Null ? default : values.Read(ref reader, typeToConvert, options);
+
+    /// <inheritdoc/>
+    public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => values.Write(writer, value, options);
+}
+
+/// <summary>Describes why a JSON body cannot be read, with Docker's texts.</summary>
+internal static class GoJsonErrors
+{
+    private const string Start = "invalid JSON: ";
+
+    private static readonly Dictionary<Type, string> GoTypes = new()
+    {
+        [typeof(string)] = "string",
+        [typeof(bool)] = "bool",
+        [typeof(long)] = "int64",
+        [typeof(uint)] = "uint32",
+        [typeof(ulong)] = "uint64",
+        [typeof(float)] = "float32",
+        [typeof(List<string>)] = "[]string",
+    };
+
+    /// <summary>Creates the text of the error.</summary>
+    /// <param name="error">The error of the JSON library.</param>
+    /// <param name="text">The body.</param>
+    /// <param name="message">The message in the body.</param>
+    public static string Describe(JsonException error, ReadOnlySpan<byte> text, JsonTypeInfo message)
+    {
+        if (GoJsonSyntax.FindError(text, out int end) is { } syntax)
+        {
+            return Start + syntax;
+        }
+
+        if (error.Message.Contains("could not be converted", StringComparison.Ordinal))
+        {
+            return Start + (DescribeValue(error.Path ?? "", text, message)
+                ?? $"the value of {error.Path} has the wrong type, or is out of range");
+        }
+
+        // The text of the library ends with positions.
+        int positions = error.Message.IndexOf(" Path: ", StringComparison.Ordinal);
+        return text[end..].ContainsAnyExcept(" \t\r\n"u8)
+            ? "unexpected content after JSON"
+            : Start + (positions < 0 ? error.Message : error.Message[..positions]).TrimEnd('.');
+    }
+
+    // For example: json: cannot unmarshal number -1 into Go struct field ServiceSpec.Mode.Replicated.Replicas of type uint64
+    private static string? DescribeValue(string path, ReadOnlySpan<byte> text, JsonTypeInfo message)
+    {
+        var reader = new Utf8JsonReader(text);
+        JsonElement value = JsonElement.ParseValue(ref reader);
+        (Type type, string field) = (message.Type, GetName(message.Type));
+        foreach (string name in path.Split('.').Skip(1))
+        {
+            JsonPropertyInfo? property = EngineJson.Options.GetTypeInfo(type).Properties.FirstOrDefault(
+                p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+            if (property is null || value.ValueKind != JsonValueKind.Object)
+            {
+                return null; // Go does not name the position in a list.
+            }
+
+            value = value.EnumerateObject().LastOrDefault(p => p.Name.Equals(name, StringComparison.OrdinalIgnoreCase)).Value;
+            (type, field) = (Nullable.GetUnderlyingType(property.PropertyType) ?? property.PropertyType, $"{field}.{property.Name}");
+        }
+
+        return GoTypes.TryGetValue(type, out string? goType) && DescribeKind(value, type) is { } kind
+            ? $"json: cannot unmarshal {kind} into Go struct field {field} of type {goType}"
+            : null;
+    }
+
+    private static string GetName(Type message) => message.Name switch
+    {
+        nameof(DockerSwarmSpec) => "Spec",
+        nameof(DockerUnlockKey) => "UnlockRequest",
+        nameof(DockerNetworkRequest) => "CreateRequest",
+        nameof(DockerVolumeRequest) => "CreateOptions",
+        var name => name.Replace("Docker", "", StringComparison.Ordinal),
+    };
+
+    // A number is shown only if the field is a number, too: then it is out of range, or has a fraction.
+    private static string? DescribeKind(JsonElement value, Type type) => value.ValueKind switch
+    {
+        JsonValueKind.Number => type.IsPrimitive && type != typeof(bool) ? $"number {value.GetRawText()}" : "number",
+        JsonValueKind.String => "string",
+        JsonValueKind.True or JsonValueKind.False => "bool",
+        JsonValueKind.Object => "object",
+        JsonValueKind.Array when type != typeof(List<string>) => "array",
+        _ => null,
+    };
 }

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Globalization;
+using System.Text;
+using Google.Protobuf.WellKnownTypes;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
@@ -9,6 +12,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.Manager;
+using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Logs;
@@ -134,5 +138,122 @@ internal sealed record LogQuery(LogSubscriptionOptions Options, bool HasTimestam
         }
 
         return lines >= 0 ? LogTail.Last(lines) : throw EngineApiException.ServerError("negative tail values not supported");
+    }
+}
+
+/// <summary>
+/// Finds a task for each log line. The manager also sends lines of its own, for example if a node is not connected. These lines have no
+/// task, but the <c>docker</c> command ends with an error if it does not find the task of a line. Not thread-safe.
+/// </summary>
+/// <param name="getState">
+/// Gets the current state of the cluster. An earlier state can contain removed tasks. It would also stay in memory until the logs end.
+/// </param>
+/// <param name="selector">The services and tasks whose logs the client reads.</param>
+internal sealed class LogContexts(Func<IStoreReader> getState, LogSelector selector)
+{
+    private LogContext? _last;
+
+    /// <summary>Gets the task of a line. For a line without a task, gets a task of the same node, or any other task.</summary>
+    /// <param name="context">The origin of the line.</param>
+    /// <returns>A context with a task. Without a task if there is none.</returns>
+    public LogContext Complete(LogContext? context)
+    {
+        if (context is { TaskId.Length: > 0 })
+        {
+            return _last = context;
+        }
+
+        string nodeId = context?.NodeId ?? "";
+        if (_last is not null && (nodeId.Length == 0 || _last.NodeId == nodeId))
+        {
+            return _last;
+        }
+
+        IStoreReader state = getState();
+        ApiTask[] tasks =
+            [.. selector.ServiceIds.SelectMany(state.TasksByService), .. selector.TaskIds.Select(state.Get<ApiTask>).OfType<ApiTask>()];
+        ApiTask? task = Array.Find(tasks, t => t.NodeId == nodeId) ?? tasks.FirstOrDefault();
+        return task is null
+            ? _last ?? new LogContext()
+            : new LogContext { TaskId = task.Id, ServiceId = task.ServiceId, NodeId = nodeId.Length > 0 ? nodeId : task.NodeId };
+    }
+}
+
+/// <summary>
+/// Writes log lines in Docker's form. With frames, each line has a header of 8 bytes: the stream, three zeros, and the length. The output
+/// of terminals has no frames. Not thread-safe.
+/// </summary>
+/// <param name="output">Receives the bytes.</param>
+/// <param name="hasFrames">True to write frames.</param>
+/// <param name="hasTimestamps">True to start each line with its time.</param>
+/// <param name="hasDetails">True to write the details of each line before its text.</param>
+internal sealed class LogWriter(IBufferWriter<byte> output, bool hasFrames, bool hasTimestamps, bool hasDetails)
+{
+    private const string ContextPrefix = "com.docker.swarm.";
+    private const int HeaderBytes = 8;
+    private const byte SystemErrors = 3;
+
+    /// <summary>Writes a line.</summary>
+    /// <param name="line">The line, with its line end.</param>
+    /// <param name="context">The task, service and node of the line.</param>
+    public void Write(LogMessage line, LogContext context)
+    {
+        var prefix = new StringBuilder();
+        if (hasTimestamps)
+        {
+            prefix.Append(FormatTime(line.Timestamp)).Append(' ');
+        }
+
+        if (hasDetails)
+        {
+            prefix.AppendJoin(',', GetDetails(line, context)).Append(' ');
+        }
+
+        Write(line.Stream == LogStream.Stderr ? (byte)2 : (byte)1, prefix.ToString(), line.Data.Span);
+    }
+
+    /// <summary>Writes an error that ends the logs. The client shows it, and ends with an error.</summary>
+    public void WriteError(string message) => Write(SystemErrors, $"Error grabbing logs: {message}\n", []);
+
+    // The client finds the task of a line in its details. So labels of the user cannot replace these values.
+    private static IEnumerable<string> GetDetails(LogMessage line, LogContext context)
+    {
+        var details = new SortedDictionary<string, string>(StringComparer.Ordinal);
+        foreach (LogAttr attribute in line.Attrs)
+        {
+            details[attribute.Key] = attribute.Value;
+        }
+
+        details[ContextPrefix + "node.id"] = context.NodeId;
+        details[ContextPrefix + "service.id"] = context.ServiceId;
+        details[ContextPrefix + "task.id"] = context.TaskId;
+        return details.Select(static d => $"{Escape(d.Key)}={Escape(d.Value)}");
+    }
+
+    private static string Escape(string text) => Uri.EscapeDataString(text).Replace("%20", "+", StringComparison.Ordinal);
+
+    // All times have the same length, with all nine digits of the fraction.
+    private static string FormatTime(Timestamp? time)
+    {
+        DateTimeOffset seconds = time is null ? DateTimeOffset.MinValue : DateTimeOffset.FromUnixTimeSeconds(time.Seconds);
+        int nanoseconds = time?.Nanos ?? 0;
+        return string.Create(CultureInfo.InvariantCulture, $"{seconds:yyyy-MM-dd'T'HH:mm:ss}.{nanoseconds:D9}Z");
+    }
+
+    private void Write(byte stream, string prefix, ReadOnlySpan<byte> text)
+    {
+        int prefixBytes = Encoding.UTF8.GetByteCount(prefix);
+        int header = hasFrames ? HeaderBytes : 0;
+        Span<byte> target = output.GetSpan(header + prefixBytes + text.Length);
+        if (hasFrames)
+        {
+            target[..HeaderBytes].Clear();
+            target[0] = stream;
+            BinaryPrimitives.WriteInt32BigEndian(target[4..], prefixBytes + text.Length);
+        }
+
+        Encoding.UTF8.GetBytes(prefix, target[header..]);
+        text.CopyTo(target[(header + prefixBytes)..]);
+        output.Advance(header + prefixBytes + text.Length);
     }
 }

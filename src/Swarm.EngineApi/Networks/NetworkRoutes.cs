@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using System.Text.Json;
 using Grpc.Core;
 using Microsoft.AspNetCore.Http;
@@ -12,6 +13,7 @@ using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 using Swarm.Orchestration;
 using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -219,4 +221,155 @@ internal sealed class NetworkRoutes(ClusterAccess cluster, INodeEngine engine, T
 
     private static bool IsPredefined(Network network) =>
         network.Spec?.Annotations?.Labels.ContainsKey(NetworkObjects.PredefinedLabel) == true;
+}
+
+/// <summary>
+/// Checks the address ranges of a new network with the rules and texts of Docker's engine. The managers have their own, less strict rules.
+/// Pure.
+/// </summary>
+internal static class AddressRangeRules
+{
+    /// <summary>Checks the ranges.</summary>
+    /// <param name="ipam">The ranges. Null if the managers select them.</param>
+    /// <param name="hasIpv6">True if the network has IPv6 addresses. Otherwise, Docker ignores such ranges.</param>
+    /// <exception cref="EngineApiException">A range is not valid. The text contains all problems.</exception>
+    public static void Check(DockerAddressManagement? ipam, bool hasIpv6)
+    {
+        string[] problems = [.. (ipam?.Config ?? []).SelectMany(range => FindProblems(range, hasIpv6))];
+        if (problems.Length > 0)
+        {
+            string list = problems.Length == 1 ? problems[0] : "* " + string.Join("\n* ", problems);
+            throw EngineApiException.BadRequest($"invalid network config:\n{list}");
+        }
+    }
+
+    private static IEnumerable<string> FindProblems(DockerAddressRange range, bool hasIpv6)
+    {
+        if (!AddressBlock.TryParse(range.Subnet, out AddressBlock subnet))
+        {
+            return [$"invalid subnet {range.Subnet}: invalid CIDR block notation"];
+        }
+
+        if (subnet.Family == "IPv6" && !hasIpv6)
+        {
+            return [];
+        }
+
+        List<string> problems = subnet == subnet.Masked ? [] : [$"invalid subnet {subnet}: it should be {subnet.Masked}"];
+        if (range.IpRange.Length > 0)
+        {
+            problems.AddRange(FindRangeProblems(range.IpRange, subnet).Select(reason => $"invalid ip-range {reason}"));
+        }
+
+        if (FindAddressProblem(range.Gateway, subnet) is { } gateway)
+        {
+            problems.Add($"invalid gateway {range.Gateway}: {gateway}");
+        }
+
+        foreach ((string name, string address) in (range.AuxiliaryAddresses ?? []).OrderBy(static a => a.Key, StringComparer.Ordinal))
+        {
+            if (FindAddressProblem(address, subnet) is { } problem)
+            {
+                problems.Add($"invalid auxiliary address {name}: {problem}");
+            }
+        }
+
+        return problems;
+    }
+
+    private static IEnumerable<string> FindRangeProblems(string text, AddressBlock subnet)
+    {
+        if (!AddressBlock.TryParse(text, out AddressBlock range))
+        {
+            yield return $"{text}: invalid CIDR block notation";
+            yield break;
+        }
+
+        if (range.Family != subnet.Family)
+        {
+            yield return $"{text}: parent subnet is an {subnet.Family} block";
+            yield break;
+        }
+
+        if (range.Length < subnet.Length)
+        {
+            yield return $"{text}: CIDR block is bigger than its parent subnet {subnet}";
+        }
+
+        if (range != range.Masked)
+        {
+            yield return $"{range}: it should be {range.Masked}";
+        }
+
+        if (!subnet.Overlaps(range))
+        {
+            yield return $"{text}: parent subnet {subnet} doesn't contain ip-range";
+        }
+    }
+
+    private static string? FindAddressProblem(string text, AddressBlock subnet) =>
+        text.Length == 0 ? null
+        : !AddressBlock.TryParseAddress(text, out IPAddress? address) ? "invalid address"
+        : AddressBlock.GetFamily(address) != subnet.Family ? $"parent subnet is an {subnet.Family} block"
+        : subnet.Contains(address) ? null
+        : $"parent subnet {subnet} doesn't contain this address";
+}
+
+/// <summary>Finds the nodes and services in a network, for <c>docker network inspect --verbose</c>.</summary>
+internal static class NetworkMembers
+{
+    /// <summary>Finds the nodes with tasks in a network.</summary>
+    public static List<DockerNetworkPeer> GetPeers(IStoreReader state, string networkId) =>
+    [
+        .. ClusterObjects.InOrder(state.All<Node>().Where(n => n.Attachments.Any(a => a.Network?.Id == networkId)))
+            .Select(static n => new DockerNetworkPeer { Name = ObjectNaming.GetName(n), Ip = DataPath.GetAddress(n) }),
+    ];
+
+    /// <summary>Finds the services in a network, with their running tasks.</summary>
+    public static SortedDictionary<string, DockerNetworkService> GetServices(IStoreReader state, Network network)
+    {
+        bool isIngress = network.IsIngress();
+        IEnumerable<Service> users = isIngress
+            ? state.All<Service>().Where(static s => NetworkUsers.NeedsIngress(s.Spec?.Endpoint))
+            : state.ServicesByNetwork(network.Id);
+        var services = new SortedDictionary<string, DockerNetworkService>(StringComparer.Ordinal);
+        foreach (Service service in users)
+        {
+            string? address = service.Endpoint?.VirtualIps.FirstOrDefault(v => v.NetworkId == network.Id)?.Addr;
+            services[ObjectNaming.GetName(service)] = new DockerNetworkService
+            {
+                Vip = WithoutLength(address ?? ""),
+                Ports = isIngress ? [.. GetPorts(service)] : [],
+                Tasks = [.. GetTasks(state, service.Id, network.Id)],
+            };
+        }
+
+        return services;
+    }
+
+    private static IEnumerable<string> GetPorts(Service service) => (service.Endpoint?.Ports ?? [])
+        .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress)
+        .Select(static p => $"Target: {p.TargetPort}, Publish: {p.PublishedPort}");
+
+    private static IEnumerable<DockerNetworkTask> GetTasks(IStoreReader state, string serviceId, string networkId)
+    {
+        foreach (ApiTask task in state.TasksByService(serviceId).Where(static t => t.ObservedState() == TaskState.Running))
+        {
+            if (task.Networks.FirstOrDefault(a => a.Network?.Id == networkId) is { } attachment)
+            {
+                yield return new DockerNetworkTask
+                {
+                    Name = TaskNaming.Name(task),
+                    EndpointIp = WithoutLength(attachment.Addresses.FirstOrDefault("")),
+                    Info = new Dictionary<string, string>(StringComparer.Ordinal)
+                    {
+                        ["Host IP"] = state.Get<Node>(task.NodeId) is { } node ? DataPath.GetAddress(node) : "",
+                    },
+                };
+            }
+        }
+    }
+
+    // Stored addresses have the form 10.0.1.5/24.
+    private static string WithoutLength(string address) => address.Split('/')[0];
 }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using Grpc.AspNetCore.Server;
 using Grpc.Core;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
@@ -160,4 +163,44 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 
         private LogLevel Lowered(LogLevel level) => level >= LogLevel.Information && level <= highest ? LogLevel.Debug : level;
     }
+}
+
+/// <summary>
+/// HTTP middleware that adds calls to the trace of their caller. It also starts a trace for each call of the control API. Heartbeats and
+/// other regular calls of nodes have no trace, because nobody would read them.
+/// </summary>
+internal static class CallActivity
+{
+    private const string ControlApi = "/docker.swarmkit.v1.Control/";
+    private static readonly ActivitySource Activities = new(SwarmTelemetry.RpcServer);
+
+    public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    {
+        string path = context.Request.Path.Value ?? "";
+        ActivityContext caller = FindCaller(context.Request.Headers);
+        if (!Activities.HasListeners()
+            || (caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal))
+            || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary)
+        {
+            await next(context);
+            return;
+        }
+
+        if (Activity.Current?.Source.HasListeners() == false)
+        {
+            // ASP.NET Core creates activities for its logs. If nobody collects them, they must not be part of the trace.
+            Activity.Current = null;
+        }
+
+        using Activity? activity = Activities.StartActivity("swarm.rpc.call", ActivityKind.Server, Activity.Current?.Context ?? caller);
+        activity?.SetTag("rpc.method", path.TrimStart('/'));
+        await next(context);
+        if (GrpcStatusTag.FindStatus(context) is { } status and not 0)
+        {
+            activity?.SetStatus(ActivityStatusCode.Error, ((StatusCode)status).ToString());
+        }
+    }
+
+    private static ActivityContext FindCaller(IHeaderDictionary headers) =>
+        ActivityContext.TryParse(headers.TraceParent, headers.TraceState, isRemote: true, out ActivityContext context) ? context : default;
 }

@@ -117,3 +117,63 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
                 c.Value, [.. node(), new(label, c.Key.ToString()!.ToLowerInvariant())]))
             : [];
 }
+
+/// <summary>A problem of a node or a service that an operator must solve.</summary>
+/// <param name="Kind">The kind of the problem. docs/observability.md lists all.</param>
+/// <param name="Node">The name of the node. Empty for the problem of a service.</param>
+/// <param name="Service">The name of the service. Empty for the problem of a node.</param>
+internal readonly record struct ClusterProblem(string Kind, string Node, string Service);
+
+/// <summary>Finds the problems of a cluster. Metrics and alerts use them.</summary>
+internal static class ClusterProblems
+{
+    // Each problem becomes a time series. After the loss of a large cluster, the first names are sufficient.
+    private const int MaxPerKind = 100;
+
+    /// <summary>Gets the problems, each with the number of affected tasks, or 1 for the problem of a node.</summary>
+    /// <param name="state">The state of the cluster.</param>
+    /// <param name="managers">The managers of the cluster.</param>
+    /// <param name="now">The current time.</param>
+    public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(StoreView state, IEnumerable<ManagerMember> managers, DateTimeOffset now) =>
+        state.All<Node>().SelectMany(OfNode)
+            .Concat(managers.Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)
+                .Select(m => new ClusterProblem("manager-unreachable", state.Get<Node>(m.NodeId)?.Description?.Hostname ?? m.NodeId, "")))
+            .Concat(state.All<Service>().SelectMany(OfService))
+            .Concat(state.All<ApiTask>().SelectMany(task => OfTask(task, now)))
+            .CountBy(static problem => problem)
+            .GroupBy(static problem => problem.Key.Kind)
+            .SelectMany(static kind => kind.Take(MaxPerKind));
+
+    // An operator who drained a node knows that it can be off.
+    private static IEnumerable<ClusterProblem> OfNode(Node node)
+    {
+        string name = node.Description?.Hostname ?? node.Id;
+        if (node.Status?.State == NodeStatus.Types.State.Down && node.Spec?.Availability != NodeSpec.Types.Availability.Drain)
+        {
+            yield return new ClusterProblem("node-down", name, "");
+        }
+        else if (node.Status?.State == NodeStatus.Types.State.Ready && node.GetProblem().Length > 0)
+        {
+            yield return new ClusterProblem("node-problem", name, "");
+        }
+    }
+
+    private static IEnumerable<ClusterProblem> OfService(Service service) =>
+        service.UpdateStatus?.State is UpdateState.Paused or UpdateState.RollbackPaused
+            ? [new ClusterProblem("update-paused", "", service.Spec?.Annotations?.Name ?? service.Id)]
+            : [];
+
+    private static IEnumerable<ClusterProblem> OfTask(ApiTask task, DateTimeOffset now)
+    {
+        string service = task.ServiceAnnotations?.Name ?? "";
+        if (PendingReason.MainOf(task).Length > 0)
+        {
+            yield return new ClusterProblem("tasks-pending", "", service);
+        }
+
+        if (RestartBackoff.IsCrashLoop(task, now))
+        {
+            yield return new ClusterProblem("tasks-crashing", "", service);
+        }
+    }
+}
