@@ -1,24 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Text;
+using System.Collections;
+using System.Globalization;
 using System.Text.RegularExpressions;
 using Swarm.Core;
 
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>
-/// A text with fields of an object, in the template language of Go that <c>docker --format</c> uses: <c>{{.Name}}</c>. Supports fields,
-/// pipelines, <c>if</c>, <c>range</c> and the functions of <see cref="TemplateFunctions"/>. Immutable.
+/// A text with fields of an object, in the template language of Go that <c>docker --format</c> uses: <c>{{.Name}}</c>. Not thread-safe.
 /// </summary>
-internal sealed partial class Template
+internal sealed partial class Template : GoTemplate
 {
     private const string TablePrefix = "table ";
 
-    private readonly IReadOnlyList<Part> _parts;
-
-    private Template(IReadOnlyList<Part> parts, bool isTable)
+    private static readonly Dictionary<string, (int Min, Func<IReadOnlyList<object?>, object?> Run)> _functions = new(StringComparer.Ordinal)
     {
-        _parts = parts;
-        IsTable = isTable;
+        ["json"] = (1, static a => TemplateValues.ToJson(a[0])),
+        ["upper"] = (1, static a => TemplateValues.Format(a[0]).ToUpperInvariant()),
+        ["lower"] = (1, static a => TemplateValues.Format(a[0]).ToLowerInvariant()),
+        ["join"] = (2, static a => string.Join(TemplateValues.Format(a[1]), TemplateValues.ItemsOf(a[0]).Select(TemplateValues.Format))),
+        ["len"] = (1, static a => a[0] is string text ? (long)text.Length : TemplateValues.ItemsOf(a[0]).LongCount()),
+        ["index"] = (2, static a => a.Skip(1).Aggregate(a[0], Find)),
+        ["eq"] = (2, static a => a.Skip(1).Any(other => TemplateValues.Format(other) == TemplateValues.Format(a[0]))),
+        ["ne"] = (2, static a => TemplateValues.Format(a[0]) != TemplateValues.Format(a[1])),
+        ["not"] = (1, static a => !TemplateValues.IsTrue(a[0])),
+    };
+
+    private readonly string _text;
+    private object? _root;
+
+    private Template(string text)
+    {
+        IsTable = text.StartsWith(TablePrefix, StringComparison.Ordinal);
+        _text = (IsTable ? text[TablePrefix.Length..] : text)
+            .Replace("\\t", "\t", StringComparison.Ordinal)
+            .Replace("\\n", "\n", StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -32,30 +48,17 @@ internal sealed partial class Template
     /// <exception cref="SwarmException">InvalidArgument: the template is invalid. The message contains the reason.</exception>
     public static Template Parse(string text)
     {
-        bool isTable = text.StartsWith(TablePrefix, StringComparison.Ordinal);
-        string body = (isTable ? text[TablePrefix.Length..] : text)
-            .Replace("\\t", "\t", StringComparison.Ordinal)
-            .Replace("\\n", "\n", StringComparison.Ordinal);
-        var segments = new Queue<(bool IsAction, string Text)>();
-        int end = 0;
-        bool trimsNext = false;
-        foreach (Match match in Action().Matches(body))
+        var template = new Template(text);
+        try
         {
-            // {{- removes the spaces before it, and -}} removes the spaces after it.
-            string before = trimsNext ? body[end..match.Index].TrimStart() : body[end..match.Index];
-            segments.Enqueue((false, match.Value.StartsWith("{{-", StringComparison.Ordinal) ? before.TrimEnd() : before));
-            segments.Enqueue((true, match.Groups[1].Value));
-            end = match.Index + match.Length;
-            trimsNext = match.Value.EndsWith("-}}", StringComparison.Ordinal);
+            // This reads all of the text, and needs no object.
+            template.FormatHeadings([]);
+            return template;
         }
-
-        segments.Enqueue((false, trimsNext ? body[end..].TrimStart() : body[end..]));
-        if (segments.Any(static s => !s.IsAction && s.Text.Contains("{{", StringComparison.Ordinal)))
+        catch (FormatException e)
         {
-            throw Invalid("}} is missing after {{");
+            throw Invalid(e.Message);
         }
-
-        return new Template(ParseParts(segments, isNested: false, out _), isTable);
     }
 
     /// <summary>Creates an error about a template.</summary>
@@ -69,107 +72,59 @@ internal sealed partial class Template
     /// <exception cref="SwarmException">The template uses a field that the object does not have.</exception>
     public string Format(object data)
     {
-        var text = new StringBuilder();
-        Append(text, _parts, data, data);
-        return text.ToString();
+        _root = data;
+        return Run(_text, data);
     }
 
-    /// <summary>Gets the headings of a table.</summary>
+    /// <summary>Gets the headings of a table. The last field of an expression gives its heading.</summary>
     /// <param name="columns">The headings of the columns that the command prints without a template.</param>
     /// <returns>The headings, separated by tabs.</returns>
-    public string FormatHeadings(IReadOnlyList<string> columns) => string.Concat(_parts.Select(part => part switch
+    public string FormatHeadings(IReadOnlyList<string> columns) => Run(_text, describe: action =>
     {
-        Literal literal => literal.Text,
-        Value value => columns.FirstOrDefault(c => TableRow.IsColumn(c, value.Expression.FieldName)) ?? value.Expression.FieldName,
-        _ => "",
-    }));
+        string field = Word().Matches(action).LastOrDefault(static w => w.Value is ['.' or '$', _, ..])?.Value.Split('.')[^1] ?? "";
+        return columns.FirstOrDefault(c => TableRow.IsColumn(c, field)) ?? field;
+    });
 
-    private static List<Part> ParseParts(Queue<(bool IsAction, string Text)> segments, bool isNested, out string end)
+    protected override object? Read(string word) => IsLeftOut ? null : word[0] switch
     {
-        var parts = new List<Part>();
-        while (segments.TryDequeue(out (bool IsAction, string Text) segment))
-        {
-            if (!segment.IsAction)
-            {
-                parts.Add(new Literal(segment.Text));
-                continue;
-            }
+        '"' => word[1..^1].Replace("\\\"", "\"", StringComparison.Ordinal).Replace("\\\\", "\\", StringComparison.Ordinal),
+        '`' => word[1..^1],
+        '.' or '$' => word.TrimStart('$').Split('.', StringSplitOptions.RemoveEmptyEntries).Aggregate(word[0] == '$' ? _root : Dot, TemplateValues.Get),
+        _ => long.TryParse(word, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)
+            ? number
+            : throw Invalid($"'{word}' is not a value. Write a text in quotes, and a field with a dot before its name"),
+    };
 
-            string[] words = segment.Text.Split((char[]?)null, 2, StringSplitOptions.RemoveEmptyEntries);
-            string first = words.Length > 0 ? words[0] : "";
-            if (isNested && first is "end" or "else")
-            {
-                if (words.Length > 1)
-                {
-                    throw Invalid($"{{{{{segment.Text.Trim()}}}}} is not supported. Write {{{{else}}}}{{{{if .Name}}}}…{{{{end}}}}{{{{end}}}}");
-                }
-
-                end = first;
-                return parts;
-            }
-
-            parts.Add(first is "if" or "range"
-                ? ParseBlock(first, words.Length > 1 ? words[1] : "", segments)
-                : new Value(TemplateExpression.Parse(segment.Text)));
-        }
-
-        end = "";
-        return isNested ? throw Invalid("{{end}} is missing") : parts;
+    protected override object? Invoke(string name, IReadOnlyList<object?> arguments)
+    {
+        (int min, Func<IReadOnlyList<object?>, object?> run) = _functions.TryGetValue(name, out var function)
+            ? function
+            : throw Invalid($"there is no function '{name}'. Fields start with a dot, as in {{{{.Name}}}}");
+        return IsLeftOut ? null
+            : arguments.Count >= min ? run(arguments)
+            : throw Invalid($"the function '{name}' needs {min} arguments, as in {{{{{name} .Name{(min > 1 ? " \"a\"" : "")}}}}}");
     }
 
-    private static Block ParseBlock(string kind, string expression, Queue<(bool IsAction, string Text)> segments)
+    protected override string Print(object? value) => TemplateValues.Format(value);
+
+    protected override bool IsTrue(object? value) => TemplateValues.IsTrue(value);
+
+    protected override IEnumerable<object?> ElementsOf(object? value) => IsTrue(value) ? TemplateValues.ItemsOf(value) : [];
+
+    // Spaces between words are optional here, as in {{-json.Name-}}.
+    protected override string Normalize(string action) => string.Join(' ', Word().Matches(action).Select(
+        word => word.Groups["other"].Success ? throw Invalid($"'{word}' is not expected in {{{{{action.Trim()}}}}}") : word.Value));
+
+    // An element that does not exist is not an error, because labels are often set on only some objects.
+    private static object? Find(object? container, object? key) => (container, key) switch
     {
-        TemplateExpression condition = TemplateExpression.Parse(expression);
-        List<Part> body = ParseParts(segments, isNested: true, out string end);
-        List<Part> otherwise = end == "else" ? ParseParts(segments, isNested: true, out _) : [];
-        return new Block(kind == "range", condition, body, otherwise);
-    }
+        (IDictionary map, { } name) when map.Contains(name) => map[name],
+        (IList list, long at) when at >= 0 && at < list.Count => list[(int)at],
+        _ => null,
+    };
 
-    private static void Append(StringBuilder text, IReadOnlyList<Part> parts, object? current, object root)
-    {
-        foreach (Part part in parts)
-        {
-            switch (part)
-            {
-                case Literal literal:
-                    text.Append(literal.Text);
-                    break;
-                case Value value:
-                    text.Append(TemplateValues.Format(value.Expression.Evaluate(current, root)));
-                    break;
-                case Block block:
-                    Append(text, block, current, root);
-                    break;
-                default:
-                    break;
-            }
-        }
-    }
-
-    private static void Append(StringBuilder text, Block block, object? current, object root)
-    {
-        object? value = block.Expression.Evaluate(current, root);
-        if (!TemplateValues.IsTrue(value))
-        {
-            Append(text, block.Otherwise, current, root);
-            return;
-        }
-
-        foreach (object? item in block.IsRange ? TemplateValues.ItemsOf(value) : [current])
-        {
-            Append(text, block.Body, item, root);
-        }
-    }
-
-    [GeneratedRegex(@"\{\{-?(.*?)-?\}\}", RegexOptions.Singleline)]
-    private static partial Regex Action();
-
-    private abstract record Part;
-
-    private sealed record Literal(string Text) : Part;
-
-    private sealed record Value(TemplateExpression Expression) : Part;
-
-    private sealed record Block(bool IsRange, TemplateExpression Expression, IReadOnlyList<Part> Body, IReadOnlyList<Part> Otherwise)
-        : Part;
+    [GeneratedRegex("""
+        ^-|-\z|/\*.*\*/|"(?:[^"\\]|\\.)*"|`[^`]*`|\$?(?:\.\w*)+|[$|()]|-?\d+|[A-Za-z]\w*|(?<other>\S)
+        """)]
+    private static partial Regex Word();
 }
