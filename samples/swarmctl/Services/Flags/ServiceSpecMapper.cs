@@ -60,11 +60,12 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         spec.Task ??= new TaskSpec();
         spec.Annotations.Name = result.GetValue(flags.Name) ?? spec.Annotations.Name;
         Labels(spec.Annotations);
-        flags.Placement.ApplyLabels(result, new ServiceBuilder(spec));
+        var builder = new ServiceBuilder(spec);
+        flags.Placement.ApplyLabels(result, builder);
         if (result.GetValue(flags.StopDelay) is { } delay)
         {
             Cli.Require(delay >= TimeSpan.Zero && delay <= StopDelay.Max, "--stop-delay must be from 0s to 5m");
-            new ServiceBuilder(spec).StopDelay(delay);
+            builder.StopDelay(delay);
         }
 
         flags.Start.Apply(result, spec);
@@ -77,7 +78,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
 
         flags.Job.Apply(result, spec);
         new WorkMapper(flags, result, RemovedIds).Apply(spec);
-        Task(spec.Task);
+        Task(spec.Task, builder);
         flags.Publish.Apply(result, spec);
         spec.Update = flags.Update.Apply(result, spec.Update);
         spec.Rollback = flags.Rollback.Apply(result, spec.Rollback);
@@ -103,11 +104,11 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         }
     }
 
-    private void Task(TaskSpec spec)
+    private void Task(TaskSpec spec, ServiceBuilder builder)
     {
         flags.Resources.Apply(result, spec);
         flags.Placement.Apply(result, spec);
-        Restart(spec);
+        Restart(builder);
         spec.LogDriver = SpecFlags.LogDriver(result.GetValue(flags.LogDriver), result.GetValue(flags.LogOpt), spec.LogDriver);
         flags.Network.Apply(result, spec, NetworkIds);
         if (result.GetValue(flags.Force))
@@ -116,17 +117,12 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         }
     }
 
-    private void Restart(TaskSpec spec)
+    private void Restart(ServiceBuilder builder)
     {
-        if (!Array.Exists<Option>([flags.RestartCondition, flags.RestartDelay, flags.RestartMaxAttempts, flags.RestartWindow], result.IsSet))
+        if (Array.Exists<Option>([flags.RestartCondition, flags.RestartDelay, flags.RestartMaxAttempts, flags.RestartWindow], result.IsSet))
         {
-            return;
+            Condition? condition = result.GetWord<Condition>(flags.RestartCondition);
+            builder.Restart(condition, result.GetValue(flags.RestartDelay), result.GetValue(flags.RestartMaxAttempts), result.GetValue(flags.RestartWindow));
         }
-
-        RestartPolicy policy = spec.Restart ??= new RestartPolicy { Condition = Condition.Any };
-        policy.Condition = result.GetWord<Condition>(flags.RestartCondition) ?? policy.Condition;
-        policy.Delay = result.GetDuration(flags.RestartDelay) ?? policy.Delay;
-        policy.MaxAttempts = result.GetValue(flags.RestartMaxAttempts) ?? policy.MaxAttempts;
-        policy.Window = result.GetDuration(flags.RestartWindow) ?? policy.Window;
     }
 }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -29,11 +28,9 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
 
         Option? unsupported = flags.ContainerOnly.FirstOrDefault(result.IsSet) ?? (result.IsSet(flags.Image) ? flags.Image : null);
         Cli.Require(unsupported is null, $"{unsupported?.Name} works only for containers, but this service does not run containers");
-        if (spec.Generic is { Kind: RuntimeNames.Process } generic)
+        if (spec.Generic is { Kind: RuntimeNames.Process })
         {
-            ProcessSpec process = TaskWork.GetProcess(spec) ?? new ProcessSpec();
-            Process(process);
-            generic.Payload = Any.Pack(process);
+            new ServiceBuilder(service).Process(builder => builder.Change(Process));
         }
 
         SetReferences(spec);

@@ -15,12 +15,12 @@ internal static class ContainerConverter
     /// <param name="service">The long form of the service.</param>
     /// <param name="names">The names of the stack.</param>
     /// <param name="scope">Reads files.</param>
-    /// <returns>The container spec.</returns>
+    /// <param name="target">The spec of the service. It receives the container.</param>
     /// <exception cref="Swarm.Core.SwarmException">A value is not valid.</exception>
-    public static ContainerSpec Convert(ComposeMap service, StackNames names, ComposeScope scope)
+    public static void Apply(ComposeMap service, StackNames names, ComposeScope scope, ServiceSpec target)
     {
         ComposeMap? limits = service.Map("deploy")?.Map("resources")?.Map("limits");
-        var spec = new ContainerSpec
+        ContainerSpec spec = target.Task.Container = new ContainerSpec
         {
             Image = service.Text("image"),
             Command = { service.Texts("entrypoint") },
@@ -53,10 +53,8 @@ internal static class ContainerConverter
             .Select(static s => new SecretReference { SecretName = s.Name, File = s.File }));
         spec.Configs.AddRange(DataConverter.GetReferences(service, "config", names)
             .Select(static c => new ConfigReference { ConfigName = c.Name, File = c.File }));
-        SetCapabilities(service, spec);
-        SetUlimits(service, spec);
+        new ServiceBuilder(target).Container(builder => SetLimits(service, builder));
         SetSecurity(service, spec, names, scope);
-        return spec;
     }
 
     /// <summary>Gets the environment variables of a service, in ordinal order.</summary>
@@ -104,12 +102,16 @@ internal static class ContainerConverter
         Duration GetTime(string key) => (isDisabled ? null : DeployConverter.GetTime(check, key)) ?? new Duration();
     }
 
-    // A capability that is added and removed is added.
-    private static void SetCapabilities(ComposeMap service, ContainerSpec spec)
+    private static void SetLimits(ComposeMap service, ContainerBuilder builder)
     {
-        string[] added = Normalize(service.Texts("cap_add"));
-        spec.CapabilityAdd.AddRange(added);
-        spec.CapabilityDrop.AddRange(Normalize(service.Texts("cap_drop")).Where(c => !added.Contains(c)));
+        // A capability that is added and removed is added.
+        Array.ForEach(Normalize(service.Texts("cap_drop")), name => builder.DropCapability(name));
+        Array.ForEach(Normalize(service.Texts("cap_add")), name => builder.AddCapability(name));
+        foreach (ComposeEntry entry in (service.Map("ulimits")?.Entries ?? []).OrderBy(static e => e.Key, StringComparer.Ordinal))
+        {
+            var limit = (ComposeMap)entry.Value;
+            builder.Ulimit(entry.Key, limit.Parse("soft", ComposeText.ParseSigned, 0L), limit.Parse("hard", ComposeText.ParseSigned, 0L));
+        }
     }
 
     private static string[] Normalize(IEnumerable<string> capabilities)
@@ -123,20 +125,6 @@ internal static class ContainerConverter
                 .Order(StringComparer.Ordinal),
         ];
         return names.Contains(AllCapabilities) ? [AllCapabilities] : names;
-    }
-
-    private static void SetUlimits(ComposeMap service, ContainerSpec spec)
-    {
-        foreach (ComposeEntry entry in (service.Map("ulimits")?.Entries ?? []).OrderBy(static e => e.Key, StringComparer.Ordinal))
-        {
-            var limit = (ComposeMap)entry.Value;
-            spec.Ulimits.Add(new ContainerSpec.Types.Ulimit
-            {
-                Name = entry.Key,
-                Soft = limit.Parse("soft", ComposeText.ParseSigned, 0L),
-                Hard = limit.Parse("hard", ComposeText.ParseSigned, 0L),
-            });
-        }
     }
 
     private static void SetSecurity(ComposeMap service, ContainerSpec spec, StackNames names, ComposeScope scope)

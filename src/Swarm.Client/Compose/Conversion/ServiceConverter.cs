@@ -34,7 +34,7 @@ internal static class ServiceConverter
         else
         {
             spec.Annotations.Labels[StackLabels.Image] = service.Text("image");
-            spec.Task.Container = ContainerConverter.Convert(service, names, scope);
+            ContainerConverter.Apply(service, names, scope, spec);
             spec.Task.LogDriver = ConvertLogging(service.Map("logging"));
         }
 

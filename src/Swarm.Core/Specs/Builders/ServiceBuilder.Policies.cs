@@ -16,7 +16,7 @@ public sealed partial class ServiceBuilder
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
     public ServiceBuilder RestartAlways(TimeSpan? delay = null, int? maxAttempts = null, TimeSpan? window = null) =>
-        Restart(Condition.Any, delay, maxAttempts, window);
+        Restart(Condition.Any, delay, ToNumber(maxAttempts, nameof(maxAttempts)), window);
 
     /// <summary>Restarts tasks that end with an error.</summary>
     /// <param name="delay">The delay before a restart. Null keeps the current value, which is 5 s by default.</param>
@@ -25,11 +25,27 @@ public sealed partial class ServiceBuilder
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
     public ServiceBuilder RestartOnFailure(TimeSpan? delay = null, int? maxAttempts = null, TimeSpan? window = null) =>
-        Restart(Condition.OnFailure, delay, maxAttempts, window);
+        Restart(Condition.OnFailure, delay, ToNumber(maxAttempts, nameof(maxAttempts)), window);
 
     /// <summary>Never restarts tasks that end.</summary>
     /// <returns>This builder.</returns>
-    public ServiceBuilder NeverRestart() => Restart(Condition.None, null, null, null);
+    public ServiceBuilder NeverRestart() => Restart(Condition.None);
+
+    /// <summary>Changes the restart policy. Values that are null do not change.</summary>
+    /// <param name="condition">When tasks are restarted. A new policy restarts them always.</param>
+    /// <param name="delay">The time before a restart.</param>
+    /// <param name="maxAttempts">The maximum number of restarts. 0 for no limit.</param>
+    /// <param name="window">The time in which restarts are counted.</param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder Restart(Condition? condition, TimeSpan? delay = null, ulong? maxAttempts = null, TimeSpan? window = null)
+    {
+        RestartPolicy policy = TaskSpec.Restart ??= new RestartPolicy { Condition = Condition.Any };
+        policy.Condition = condition ?? policy.Condition;
+        policy.Delay = ToDuration(delay) ?? policy.Delay;
+        policy.MaxAttempts = maxAttempts ?? policy.MaxAttempts;
+        policy.Window = ToDuration(window) ?? policy.Window;
+        return this;
+    }
 
     /// <summary>
     /// Doubles the restart delay with each restart, up to a maximum. After a task has run for 10 minutes, the delay starts from the
@@ -150,16 +166,6 @@ public sealed partial class ServiceBuilder
     {
         (_spec.Annotations ??= new Annotations()).Labels.Remove(RebalanceLabels.Service);
         return allowed is { } value ? Label(RebalanceLabels.Service, value ? RebalanceLabels.Always : RebalanceLabels.Never) : this;
-    }
-
-    private ServiceBuilder Restart(Condition condition, TimeSpan? delay, int? maxAttempts, TimeSpan? window)
-    {
-        RestartPolicy policy = TaskSpec.Restart ??= new RestartPolicy();
-        policy.Condition = condition;
-        policy.Delay = ToDuration(delay) ?? policy.Delay;
-        policy.MaxAttempts = ToNumber(maxAttempts, nameof(maxAttempts)) ?? policy.MaxAttempts;
-        policy.Window = ToDuration(window) ?? policy.Window;
-        return this;
     }
 
     private static ulong? ToNumber(int? value, string name)
