@@ -10,7 +10,7 @@ namespace Swarm.Hosting;
 /// is none, the calls fail. Calls are thread-safe. The other members are used in the node's mailbox.
 /// </summary>
 #pragma warning disable CA1001 // CloseAsync disposes the connection.
-internal sealed class ControlApiInvoker(NodeContext context, ManagerRunner manager, KnownManagers managers, NodeTelemetry telemetry) : CallInvoker
+internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> own, KnownManagers managers, NodeTelemetry telemetry) : CallInvoker
 #pragma warning restore CA1001
 {
     private volatile ClusterConnection? _others;
@@ -42,7 +42,7 @@ internal sealed class ControlApiInvoker(NodeContext context, ManagerRunner manag
         Require().AsyncDuplexStreamingCall(method, host, options);
 
     // The other managers accept the calls of a worker only if the cluster allows them.
-    private CallInvoker Require() => manager.ControlApi
+    private CallInvoker Require() => own()
         ?? (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 ? _others?.Invoker : null)
         ?? throw new SwarmException(
             SwarmErrorCode.Unavailable,

@@ -50,14 +50,17 @@ internal sealed partial class NodeLife : IAsyncDisposable
         _managers = new KnownManagers(context, _address);
         _keys = new NodeKeys(context, () => _renewer?.RenewNow());
         _entry = new ClusterEntry(context, _keys, _managers);
-        _manager = new ManagerRunner(context, _keys, _address, _managers, telemetry, OnManagerEvent);
+        _manager = new ManagerRunner(
+            context, _keys, _address, _managers, telemetry, OnManagerAccepted,
+            logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
+            removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)));
         _agent = new AgentRunner(context, _address, _managers, this);
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
         telemetry.ManagerAddresses = () => _managers.Addresses;
         telemetry.TaskCounts = () => _agent.TaskCounts;
         telemetry.AgentProblem = () => _agent.Problem;
-        _controlApi = new ControlApiInvoker(context, _manager, _managers, telemetry);
+        _controlApi = new ControlApiInvoker(context, () => _manager.ControlApi, _managers, telemetry);
         Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
 
@@ -181,14 +184,10 @@ internal sealed partial class NodeLife : IAsyncDisposable
         SetTimer();
     }
 
-    private void OnManagerEvent(NodeLifeInput input)
+    private void OnManagerAccepted()
     {
-        if (input is NodeLifeInput.ManagerAccepted)
-        {
-            _renewer?.OnManagerAccepted();
-        }
-
-        Step(input);
+        _renewer?.OnManagerAccepted();
+        Step(new NodeLifeInput.ManagerAccepted());
     }
 
     private void SetTimer()

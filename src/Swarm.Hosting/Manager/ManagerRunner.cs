@@ -18,14 +18,18 @@ namespace Swarm.Hosting;
 /// <param name="address">The addresses of this manager.</param>
 /// <param name="managers">The other managers.</param>
 /// <param name="telemetry">Measures the work of the manager part.</param>
-/// <param name="report">Receives events of the manager part, in the node's mailbox.</param>
+/// <param name="accepted">Called in the node's mailbox when the other managers have accepted this one.</param>
+/// <param name="logFailed">Called in the node's mailbox when the log of the running manager part has failed.</param>
+/// <param name="removed">Called in the node's mailbox when the other managers have removed this one. True if they also removed the node.</param>
 internal sealed class ManagerRunner(
     NodeContext context,
     NodeKeys keys,
     ManagerAddress address,
     KnownManagers managers,
     NodeTelemetry telemetry,
-    Action<NodeLifeInput> report)
+    Action accepted,
+    Action<Exception> logFailed,
+    Action<bool> removed)
 {
     /// <summary>The name of the setting for the address on which a manager listens.</summary>
     public const string RemoteAddressSetting = "--listen-remote-api (in C#: SwarmNodeOptions.Listen)";
@@ -155,7 +159,7 @@ internal sealed class ManagerRunner(
     }
 
     private Task<ManagerDisk> OpenLogAsync(CancellationToken stopping, CancellationToken cancellationToken) => _logs.OpenAsync(
-        accepted: () => report(new NodeLifeInput.ManagerAccepted()),
+        accepted,
         isNewlyLocked: () => keys.Reprotect(isNewlyLocked: true, stopping),
         cancellationToken);
 
@@ -246,7 +250,7 @@ internal sealed class ManagerRunner(
             part.RequestStop(reason);
             if (isRunning)
             {
-                report(new NodeLifeInput.ManagerLogFailed(reason));
+                logFailed(reason);
             }
         });
         return part;
@@ -272,7 +276,7 @@ internal sealed class ManagerRunner(
         if (!part.Stopping.IsCancellationRequested)
         {
             part.RequestStop(null);
-            report(new NodeLifeInput.MemberRemoved(consensus.Members.IsNodeRemoved));
+            removed(consensus.Members.IsNodeRemoved);
         }
     }
 

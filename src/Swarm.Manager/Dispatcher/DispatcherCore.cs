@@ -253,7 +253,7 @@ internal sealed class DispatcherCore : IReactorCore
     {
         NodeSession session = _sessions.End(nodeId);
         LostNodes += session.IsLeaving ? 0 : 1;
-        _assignments.Close(nodeId, DispatcherErrors.MustDisconnect());
+        _assignments.Close(nodeId, ReactorErrors.MustDisconnect());
         _nodeStatuses.Add(nodeId, State.Down, session.IsLeaving ? NodeShutdown.Message : "heartbeat failure");
         _nodeStatuses.PostNext(view);
     }
@@ -261,7 +261,7 @@ internal sealed class DispatcherCore : IReactorCore
     private void RemoveNode(string nodeId)
     {
         _sessions.Remove(nodeId);
-        _assignments.Close(nodeId, DispatcherErrors.MustDisconnect());
+        _assignments.Close(nodeId, ReactorErrors.MustDisconnect());
         _liveness.Remove(nodeId);
         _nodeStatuses.Remove(nodeId);
         _portWaits.Remove(nodeId);
@@ -293,7 +293,7 @@ internal sealed class DispatcherCore : IReactorCore
 
         if (isNew)
         {
-            _assignments.Close(nodeId, DispatcherErrors.MustDisconnect());
+            _assignments.Close(nodeId, ReactorErrors.MustDisconnect());
         }
 
         Node node = View.Get<Node>(nodeId)!;

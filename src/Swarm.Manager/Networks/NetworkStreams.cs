@@ -51,7 +51,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     /// <summary>Opens the stream of a node, and closes its previous stream. The node receives the complete state.</summary>
     public void Open(long number, Node node, IStoreReader view, DateTimeOffset now)
     {
-        Disconnect(node.Id, DispatcherErrors.MustDisconnect());
+        Disconnect(node.Id, ReactorErrors.MustDisconnect());
         var opened = new FollowingNode(node.Id, number);
         Add(opened, GetNetworks(node));
         _byStream.Add(number, opened);

@@ -120,7 +120,7 @@ internal sealed class NetworksCore : IReactorCore
     public void Open(long stream, string nodeId, DateTimeOffset now)
     {
         IStoreReader view = _view ?? throw ReactorErrors.NotLeader();
-        _streams.Open(stream, view.Get<Node>(nodeId) ?? throw DispatcherErrors.NotRegistered(), view, now);
+        _streams.Open(stream, view.Get<Node>(nodeId) ?? throw ReactorErrors.NotRegistered(), view, now);
     }
 
     /// <summary>A node has applied a message. The next message follows after this acknowledgement, not after the write.</summary>
@@ -183,7 +183,7 @@ internal sealed class NetworksCore : IReactorCore
 
         if (after is null || (IsDown(after) && before is not null && !IsDown(before)))
         {
-            _streams.Close(nodeId, DispatcherErrors.MustDisconnect());
+            _streams.Close(nodeId, ReactorErrors.MustDisconnect());
         }
         else if (before is not null)
         {

@@ -22,7 +22,7 @@ namespace Swarm.Orchestration;
 public sealed class ConstraintEnforcer : IController
 {
     /// <summary>The status message of a rejected task.</summary>
-    public const string Message = "task rejected by constraint enforcer";
+    public const string Message = TaskFacts.RejectionMessage;
 
     private const string ConstraintsNotMet = "assigned node no longer meets constraints";
     private const string ResourcesMissing = "assigned node no longer has the resources that its tasks reserve";
@@ -72,9 +72,6 @@ public sealed class ConstraintEnforcer : IController
         return false;
     }
 
-    /// <summary>Whether this controller rejected the task. The task itself did not fail.</summary>
-    internal static bool HasRejected(ApiTask task) => task.ObservedState() == TaskState.Rejected && task.Status.Message == Message;
-
     private static IEnumerable<(ApiTask Task, string Reason)> Violations(Node node, IStoreReader head)
     {
         var nodes = new NodeSet();
@@ -114,7 +111,7 @@ public sealed class ConstraintEnforcer : IController
         && task.Spec?.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
         && head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration is not { TaskHistoryRetentionLimit: <= 1 }
         && !head.TasksBySlot(task.ServiceId, task.Slot).Any(t =>
-            HasRejected(t) && t.Status.Err == CannotStart && Equals(t.SpecVersion, task.SpecVersion))
+            t.IsRejectedByManager() && t.Status.Err == CannotStart && Equals(t.SpecVersion, task.SpecVersion))
         && head.All<Node>().Any(node =>
             NodeRules.AcceptsTasks(node) && node.Description.GetProblem().Length == 0 && NodeFit.Matches(service?.Spec?.Task ?? task.Spec, node));
 

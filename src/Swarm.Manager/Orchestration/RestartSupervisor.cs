@@ -20,7 +20,7 @@ internal static class RestartSupervisor
         // When a machine shuts down, many containers exit with 0. A job does not run again, because it can really be complete.
         TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
         TaskState.Failed => !NodeReturn.HasContinued(task),
-        TaskState.Rejected => !ConstraintEnforcer.HasRejected(task),
+        TaskState.Rejected => !task.IsRejectedByManager(),
         _ => false,
     };
 

@@ -57,10 +57,16 @@ internal interface IReactorCore
     }
 }
 
-/// <summary>Errors that all state machines of the leader return.</summary>
+/// <summary>Errors that the state machines of the leader return. Agents compare the texts, so do not change them.</summary>
 internal static class ReactorErrors
 {
-    /// <summary>This manager cannot serve the call. Agents compare the text, so do not change it.</summary>
+    /// <summary>This manager cannot serve the call.</summary>
     public static SwarmException NotLeader() =>
         new(SwarmErrorCode.NotLeader, "This manager is not the leader. Try another manager, or try again in a moment.");
+
+    /// <summary>The node has no session. It must register again.</summary>
+    public static SwarmException NotRegistered() => new(SwarmErrorCode.NotFound, "node not registered");
+
+    /// <summary>The session or the stream has ended. The node must connect again.</summary>
+    public static SwarmException MustDisconnect() => new(SwarmErrorCode.Aborted, "node must disconnect");
 }

@@ -59,15 +59,6 @@ public sealed class VolumeController : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context) => !_drained.TryProcessAll(context, Drain) || !_uses.TryProcessAll(context, Update);
 
-    /// <summary>Requests a volume on a node, unless it has a status there already.</summary>
-    internal static void Request(IStoreTransaction tx, string volumeId, string nodeId)
-    {
-        if (tx.Get<Volume>(volumeId) is { } volume && volume.FindStatus(nodeId) is null)
-        {
-            tx.Update(volume.WithStatus(nodeId, new VolumePublishStatus { NodeId = nodeId, State = State.PendingPublish }));
-        }
-    }
-
     private static Volume? Plan(Volume volume, string nodeId, IStoreReader head)
     {
         VolumePublishStatus? status = volume.FindStatus(nodeId);

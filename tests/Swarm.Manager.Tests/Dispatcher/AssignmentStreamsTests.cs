@@ -61,7 +61,7 @@ public sealed class AssignmentStreamsTests
         _streams.OnStreamClosed(1);
 
         Assert.Null(_streams.NextTimer);
-        _streams.Close("n1", DispatcherErrors.MustDisconnect());
+        _streams.Close("n1", ReactorErrors.MustDisconnect());
         Assert.Empty(_outputs.Take());
     }
 

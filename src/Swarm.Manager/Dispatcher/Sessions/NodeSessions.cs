@@ -77,7 +77,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             Register(session, now);
         }
 
-        CloseStream(session, DispatcherErrors.MustDisconnect());
+        CloseStream(session, ReactorErrors.MustDisconnect());
         session.CanResume = false;
         session.IsRestarting = false;
         session.Stream = stream;
@@ -92,7 +92,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         if (!_byNode.TryGetValue(nodeId, out NodeSession? session) || session.Id.Length == 0)
         {
-            throw DispatcherErrors.NotRegistered();
+            throw ReactorErrors.NotRegistered();
         }
 
         return session.Id == sessionId ? session : throw new SwarmException(SwarmErrorCode.InvalidArgument, "session invalid");
@@ -115,7 +115,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     public NodeSession End(string nodeId)
     {
         NodeSession session = GetOrAdd(nodeId);
-        CloseStream(session, DispatcherErrors.MustDisconnect());
+        CloseStream(session, ReactorErrors.MustDisconnect());
         session.CanResume = false;
         session.Id = "";
         return session;
@@ -126,8 +126,8 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         if (_byNode.Remove(nodeId, out NodeSession? session))
         {
-            CompleteAnnouncements(session, DispatcherErrors.NotRegistered());
-            CloseStream(session, DispatcherErrors.MustDisconnect());
+            CompleteAnnouncements(session, ReactorErrors.NotRegistered());
+            CloseStream(session, ReactorErrors.MustDisconnect());
         }
     }
 

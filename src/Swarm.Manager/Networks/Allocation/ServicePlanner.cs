@@ -11,15 +11,7 @@ namespace Swarm.Orchestration.Allocation;
 /// <summary>Gives services their published ports and virtual addresses. Stores them in the same form as SwarmKit.</summary>
 internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, ChosenNumbers choices)
 {
-    /// <summary>Gets the networks that a service requests. Old clients set them in the service instead of the task.</summary>
-    public static RepeatedField<NetworkAttachmentConfig> GetNetworks(TaskSpec? task, ServiceSpec? service)
-    {
-#pragma warning disable CS0612 // Old clients still set this field.
-        return task is { Networks.Count: > 0 } ? task.Networks : service?.Networks ?? [];
-#pragma warning restore CS0612
-    }
-
-    public static bool HasNetworks(ServiceSpec? service) => GetNetworks(service?.Task, service).Count > 0;
+    public static bool HasNetworks(ServiceSpec? service) => NetworkUsers.GetNetworks(service?.Task, service).Count > 0;
 
     /// <summary>Decides the next step for a service.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
@@ -135,7 +127,7 @@ internal sealed class ServicePlanner(PortIndex ports, AddressPlanner addresses, 
 
         var required = new List<(AllocatedNetwork Entry, NetworkAttachmentConfig? Config)>();
         bool needsIngress = NetworkUsers.NeedsIngress(service.Spec?.Endpoint);
-        if (addresses.FindNetworks(head, needsIngress, GetNetworks(service.Spec?.Task, service.Spec), required) is { } missing)
+        if (addresses.FindNetworks(head, needsIngress, NetworkUsers.GetNetworks(service.Spec?.Task, service.Spec), required) is { } missing)
         {
             return missing;
         }

@@ -238,7 +238,7 @@ public sealed class TaskAllocator : IController
         {
             SetCreatedAt(task);
             _networks.RememberTask(task);
-            if (ConstraintEnforcer.HasRejected(task) && GetStopTime(task) > now)
+            if (task.IsRejectedByManager() && GetStopTime(task) > now)
             {
                 _networks.SetTask(task.Id, task);
             }
@@ -253,7 +253,7 @@ public sealed class TaskAllocator : IController
         if (before is { Networks.Count: > 0 } || task is { Networks.Count: > 0 })
         {
             // The enforcer rejects a task before its agent can stop it. The agent does not report the end of a rejected task.
-            bool isStopping = task is not null && ConstraintEnforcer.HasRejected(task) && _networks.HasTask(id);
+            bool isStopping = task is not null && task.IsRejectedByManager() && _networks.HasTask(id);
             _stopping.Set(id, isStopping ? GetStopTime(task!) : null);
             _networks.SetTask(id, isStopping || (task?.HoldsResources() ?? false) ? task : null);
         }

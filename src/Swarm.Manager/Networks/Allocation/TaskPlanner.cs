@@ -33,7 +33,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
 
         Service? service = task.ServiceId.Length > 0 ? head.Get<Service>(task.ServiceId) : null;
         bool needsIngress = NetworkUsers.NeedsIngress(task.Endpoint?.Spec);
-        RepeatedField<NetworkAttachmentConfig> requested = ServicePlanner.GetNetworks(task.Spec, service?.Spec);
+        RepeatedField<NetworkAttachmentConfig> requested = NetworkUsers.GetNetworks(task.Spec, service?.Spec);
         if (requested.Count == 0 && !needsIngress)
         {
             return Complete(task, TaskAllocator.WithHostPorts(task).Endpoint, []);

@@ -132,7 +132,16 @@ public sealed class SchedulingController : IController
         tx.Update(decision.Apply(task, tx.Now));
         foreach (string volumeId in decision.Volumes.Select(static v => v.Id).Distinct())
         {
-            VolumeController.Request(tx, volumeId, decision.NodeId);
+            RequestVolume(tx, volumeId, decision.NodeId);
+        }
+    }
+
+    // Requests a volume on a node, unless it has a status there already.
+    private static void RequestVolume(IStoreTransaction tx, string volumeId, string nodeId)
+    {
+        if (tx.Get<Volume>(volumeId) is { } volume && volume.FindStatus(nodeId) is null)
+        {
+            tx.Update(volume.WithStatus(nodeId, new VolumePublishStatus { NodeId = nodeId, State = VolumePublishStatus.Types.State.PendingPublish }));
         }
     }
 

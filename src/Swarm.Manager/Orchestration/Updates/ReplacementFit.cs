@@ -134,7 +134,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     // A suitable node has the drivers of all networks.
     private static IEnumerable<NetworkAttachment> GetNetworks(Service service, IStoreReader head)
     {
-        IEnumerable<Network?> networks = ServicePlanner.GetNetworks(service.Spec?.Task, service.Spec)
+        IEnumerable<Network?> networks = NetworkUsers.GetNetworks(service.Spec?.Task, service.Spec)
             .Select(n => head.Get<Network>(n.Target) ?? head.GetByName<Network>(n.Target));
         return networks.Append(NetworkUsers.NeedsIngress(service.Spec?.Endpoint) ? NetworkUsers.FindIngress(head) : null)
             .OfType<Network>()

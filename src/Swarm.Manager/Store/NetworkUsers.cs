@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -57,6 +58,14 @@ public static class NetworkUsers
             ? state.All<Service>().FirstOrDefault(static s => NeedsIngress(s.Spec?.Endpoint))
             : state.ServicesByNetwork(networkId).Concat(state.ServicesByNetwork(network.Spec?.Annotations?.Name ?? "")).FirstOrDefault();
         return (IStoreObject?)service ?? (isIngress ? null : FindTask(state, networkId));
+    }
+
+    /// <summary>Gets the networks that a service requests. Old clients set them in the service instead of the task.</summary>
+    internal static RepeatedField<NetworkAttachmentConfig> GetNetworks(TaskSpec? task, ServiceSpec? service)
+    {
+#pragma warning disable CS0612 // Old clients still set this field.
+        return task is { Networks.Count: > 0 } ? task.Networks : service?.Networks ?? [];
+#pragma warning restore CS0612
     }
 
     // Each node with tasks of a network is attached to the network, so only the tasks of these nodes are read. The tasks of a removed

@@ -6,9 +6,15 @@ using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Work;
 
-/// <summary>Gets the times of tasks. Prefers the clocks of managers to the clocks of agents.</summary>
-internal static class TaskTimes
+/// <summary>Reads facts from stored tasks. For times, prefers the clocks of managers to the clocks of agents.</summary>
+internal static class TaskFacts
 {
+    /// <summary>The status message of a task whose node no longer meets its constraints.</summary>
+    public const string RejectionMessage = "task rejected by constraint enforcer";
+
+    /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
+    public static bool IsRejectedByManager(this ApiTask task) => task.ObservedState() == TaskState.Rejected && task.Status.Message == RejectionMessage;
+
     /// <summary>Adds a duration to a time. If the sum is too large, returns the maximum time.</summary>
     public static DateTimeOffset After(this DateTimeOffset time, TimeSpan span) =>
         span > DateTimeOffset.MaxValue - time ? DateTimeOffset.MaxValue : time + span;
