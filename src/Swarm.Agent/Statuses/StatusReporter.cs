@@ -4,7 +4,6 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Threading;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 
@@ -29,7 +28,7 @@ internal sealed partial class StatusReporter
     internal StatusReporter(SwarmAgentOptions options, Mailbox mailbox, ILogger logger)
     {
         _options = options;
-        _core = new StatusReporterCore(options.MaxStatusesPerReport);
+        _core = new StatusReporterCore(SwarmAgentOptions.MaxStatusesPerReport);
         _mailbox = mailbox;
         _logger = logger;
         _clock = new MonotonicClock(mailbox.Time);

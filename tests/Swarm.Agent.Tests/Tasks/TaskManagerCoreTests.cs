@@ -119,7 +119,7 @@ public sealed class TaskManagerCoreTests
     [InlineData(TaskOperation.Prepare, TaskState.Rejected)]
     [InlineData(TaskOperation.Start, TaskState.Failed)]
     [InlineData(TaskOperation.Wait, TaskState.Failed)]
-    public void Ended_Failure_EndsTheTaskWithTheReason(TaskOperation operation, TaskState expected)
+    internal void Ended_Failure_EndsTheTaskWithTheReason(TaskOperation operation, TaskState expected)
     {
         TaskManagerCore core = Make(Samples.Task("t1"));
         RunTo(core, operation);

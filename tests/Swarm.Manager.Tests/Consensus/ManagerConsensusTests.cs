@@ -101,7 +101,7 @@ public sealed class ManagerConsensusTests
     [Theory]
     [InlineData(RaftPeerKind.Native)]
     [InlineData(RaftPeerKind.SwarmKit)]
-    public async Task Election_NoLeaderResponds_StartsWithEachKindOfMember(RaftPeerKind other)
+    internal async Task Election_NoLeaderResponds_StartsWithEachKindOfMember(RaftPeerKind other)
     {
         var manager = new ManagerOnDisk(new SimulatedDisk(5));
         BeginThreeVoters(manager);

@@ -1,7 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
@@ -362,4 +360,15 @@ internal sealed partial class ProcessRun : IDisposable
             await _processes.KillAsync(null, 0, cancellationToken);
         }
     }
+}
+
+/// <summary>The states of a <see cref="ProcessRun"/>.</summary>
+internal enum RunState
+{
+    New,
+    Prepared,
+    Starting,
+    Running,
+    Ended,
+    Removed,
 }

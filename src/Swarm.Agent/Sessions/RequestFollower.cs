@@ -1,0 +1,83 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Agent.Sessions;
+using Swarm.Agent.Threading;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>
+/// Receives the requests of clients from the manager: programs to start in tasks, measurements, and images. Opens the stream again after
+/// each error. Runs only in the agent's mailbox.
+/// </summary>
+internal sealed partial class RequestFollower(
+    SwarmAgentOptions options, ExecRunner execs, UsageReporter usage, ImageRunner images, Mailbox mailbox, ILogger logger)
+{
+    private const int MaxRetryFactor = 16;
+
+    /// <summary>Reads the requests until the session ends. Errors do not end the session.</summary>
+    /// <param name="connection">The connection of the session.</param>
+    /// <param name="manager">The address of the manager.</param>
+    internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosed(connection, manager));
+
+    private async void FollowUntilClosed(SessionConnection connection, string manager)
+    {
+        var delay = new GrowingDelay(mailbox.Time, options.RetryDelay, MaxRetryFactor * options.RetryDelay);
+        while (!connection.Closed.IsCancellationRequested)
+        {
+            try
+            {
+                await ReadAsync(connection, manager);
+            }
+            catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+            {
+                // The manager is a SwarmKit manager, or older than this node.
+                return;
+            }
+            catch (Exception e) when (e is RpcException or OperationCanceledException or ObjectDisposedException)
+            {
+                if (!connection.Closed.IsCancellationRequested)
+                {
+                    LogInterrupted(logger, ErrorText.Of(e));
+                }
+            }
+
+            usage.Stop();
+            await LimitedWait.DelayAsync(delay.Next(), mailbox.Time, connection.Closed);
+        }
+    }
+
+    private async Task ReadAsync(SessionConnection connection, string manager)
+    {
+        using AsyncServerStreamingCall<NodeRequest> call = connection.Requests.Follow(
+            new FollowNodeRequestsRequest(), cancellationToken: connection.Closed);
+        while (await call.ResponseStream.MoveNext(connection.Closed))
+        {
+            NodeRequest request = call.ResponseStream.Current;
+            switch (request.RequestCase)
+            {
+                case NodeRequest.RequestOneofCase.ExecId:
+                    execs.Run(manager, request.ExecId);
+                    break;
+                case NodeRequest.RequestOneofCase.ImagesId:
+                    images.Run(manager, request.ImagesId);
+                    break;
+                case NodeRequest.RequestOneofCase.MeasureUsage when request.MeasureUsage.Interval is { } interval:
+                    usage.Start(connection, interval.OrDefault(TimeSpan.Zero));
+                    break;
+                case NodeRequest.RequestOneofCase.MeasureUsage:
+                    usage.Stop();
+                    break;
+                default:
+                    // A newer manager can have more kinds of requests.
+                    break;
+            }
+        }
+    }
+
+    [LoggerMessage(EventId = 140, EventName = "RequestsInterrupted", Level = LogLevel.Information,
+        Message = "The stream with the requests of clients ended. The node opens it again: {Reason}")]
+    private static partial void LogInterrupted(ILogger logger, string reason);
+}

@@ -1,0 +1,301 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Docker.DotNet;
+using Docker.DotNet.Models;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Runtime.Docker.Containers;
+using Swarm.Runtime.Docker.Engine;
+using Swarm.Runtime.Docker.Networks;
+using Swarm.Unix;
+using ApiTask = Swarm.Api.Objects.Task;
+using ContainerStatus = Swarm.Api.ContainerStatus;
+using PortStatus = Swarm.Api.PortStatus;
+
+namespace Swarm.Runtime.Docker;
+
+/// <summary>Controls the container of one task. Reads all state from the engine, so a new controller can continue at any time.</summary>
+internal sealed partial class DockerTaskController(ApiTask task, ITaskDependencies dependencies, DockerServices services)
+    : ITaskController, ITaskLogSource, ITaskExecSource, ITaskUsageSource, IContainerStatusSource, IPortStatusSource
+{
+    private readonly CancellationTokenSource _closed = new();
+    private readonly TaskContainer _container = new(task, services);
+    private ApiTask _task = task;
+    private bool _isClosed;
+
+    // The reason why the container must stop. Empty if it is healthy.
+    private string _unhealthy = "";
+
+    public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default)
+    {
+        CheckOpen();
+        _task = task;
+        return Task.CompletedTask;
+    }
+
+    public Task PrepareAsync(CancellationToken cancellationToken = default) => CallAsync(
+        async stop =>
+        {
+            if (await _container.FindReadableAsync(stop) is { } existing)
+            {
+                await FinishPrepareAsync(existing, stop);
+                throw new TaskControllerException(TaskControllerErrorKind.AlreadyPrepared, $"task {_task.Id} is already prepared");
+            }
+
+            ContainerPlan plan = await PlanAsync(stop);
+            IReadOnlyList<ContainerNetwork> networks = await GetNetworksAsync(stop);
+            await services.Puller.EnsureAsync(plan.Image, plan.RegistryAuth, stop);
+            await services.EndFormerWorkAsync(stop);
+            services.Files.Write(plan, _task);
+            using EngineNetworkLease lease = await services.Networks.AcquireAsync(networks, _task.NodeId, stop);
+            IReadOnlyList<ContainerJoin> joins = ContainerNetworks.Of(_task, lease.Networks);
+            ContainerNetworks.Put(joins, lease.Networks, plan.Create);
+            await _container.CreateAsync(plan.Create, stop);
+            await ConnectAsync(joins, stop);
+        },
+        cancellationToken);
+
+    public Task StartAsync(CancellationToken cancellationToken = default) => CallAsync(
+        async stop =>
+        {
+            ContainerInspectResponse? found = await StopIfUnreadableAsync(_container.FindReadableAsync(stop), stop);
+            if (_container.Id is not null)
+            {
+                // The container existed after prepare.
+                ContainerEnd.ThrowIfGone(found, _container.Name);
+            }
+
+            bool started = ContainerEnd.WasStarted(found ?? throw Fatal("was not prepared, or its container was removed"));
+            if (!started)
+            {
+                if (services.Files.IsNeeded(_task))
+                {
+                    services.Files.Write(await PlanAsync(stop), _task);
+                }
+
+                // Somebody may have removed a network of the engine since the container was created.
+                using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
+                await _container.StartAsync(stop);
+            }
+
+            await WaitHealthyAsync(stop);
+            if (started)
+            {
+                throw new TaskControllerException(TaskControllerErrorKind.AlreadyStarted, $"task {_task.Id} is already started");
+            }
+        },
+        cancellationToken);
+
+    public Task WaitAsync(CancellationToken cancellationToken = default) => CallAsync(
+        async stop =>
+        {
+            await _container.WaitFoundAsync(stop);
+            Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
+                c => c is null || !ContainerEnd.WasStarted(c) || ContainerEnd.HasEnded(c) || ContainerEnd.IsUnhealthy(c) || _unhealthy.Length > 0,
+                stop);
+            ContainerInspectResponse? end = await StopIfUnreadableAsync(wait, stop);
+            if (end is not null && !ContainerEnd.WasStarted(end))
+            {
+                throw Fatal("was never started");
+            }
+
+            if (end is not null && !ContainerEnd.HasEnded(end))
+            {
+                // The agent can cancel this call and repeat it. Then the container must stop even if it is healthy again, because it gets no
+                // new connections any longer.
+                _unhealthy = _unhealthy.Length > 0 ? _unhealthy : ContainerEnd.UnhealthyText(end);
+                await dependencies.Networks.DrainAsync(_task, stop);
+                await StopAsync(stop);
+                throw new TaskControllerException(_unhealthy);
+            }
+
+            _container.KeepStopped();
+            bool outOfMemory = end is not null && await OutOfMemory.EndedAsync(await services.Access.ConnectAsync(stop), end, stop);
+            ContainerEnd.ThrowIfFailed(end, _container.Name, outOfMemory, _container.IsStopped);
+        },
+        cancellationToken);
+
+    public Task ShutdownAsync(CancellationToken cancellationToken = default) => CallAsync(
+        async stop =>
+        {
+            if (await _container.FindIdAsync(stop))
+            {
+                await StopAsync(stop);
+            }
+        },
+        cancellationToken);
+
+    public Task TerminateAsync(CancellationToken cancellationToken = default) => CallAsync(
+        async stop =>
+        {
+            if (await _container.FindIdAsync(stop))
+            {
+                await _container.KillAsync(stop);
+            }
+        },
+        cancellationToken);
+
+    public Task RemoveAsync(CancellationToken cancellationToken = default) => CallAsync(
+        async stop =>
+        {
+            if (await _container.FindIdAsync(stop))
+            {
+                // Callers that want a grace period call shutdown first.
+                await _container.RemoveAsync(stop);
+            }
+
+            // A node with networks of the cluster removes all unused networks in the background.
+            if (services.NetworkSync.Driver.Length == 0 && LocalNetworks.Of(_task).Any())
+            {
+                await services.Networks.RemoveUnusedAsync(_task.NodeId, driver: "", new Dictionary<string, string>(), stop);
+            }
+
+            services.Files.Delete(_task.NodeId, _task.Id);
+            services.OnTaskRemoved(_task.Id);
+            services.NetworkSync.Request();
+        },
+        cancellationToken);
+
+    public async Task<ContainerStatus?> GetContainerStatusAsync(CancellationToken cancellationToken = default)
+    {
+        CheckOpen();
+        return await _container.FindAsync(cancellationToken) is { } container
+            ? new ContainerStatus
+            {
+                ContainerId = container.ID,
+                Pid = (int)(container.State?.Pid ?? 0),
+                ExitCode = ContainerEnd.HasEnded(container) ? (int)(container.State?.ExitCode ?? 0) : 0,
+            }
+            : null;
+    }
+
+    public async Task<PortStatus?> GetPortStatusAsync(CancellationToken cancellationToken = default)
+    {
+        CheckOpen();
+        return await _container.FindAsync(cancellationToken) is { } container ? ContainerPorts.Of(container, _task) : null;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (!_isClosed)
+        {
+            _isClosed = true;
+            await _closed.CancelAsync();
+            services.OnControllerClosed(_task.Id);
+        }
+    }
+
+    private async Task<ContainerPlan> PlanAsync(CancellationToken stop)
+    {
+        EngineSession session = await services.Access.ConnectAsync(stop);
+        return ContainerPlanner.Plan(
+            _task,
+            new ContainerPlanContext(_task.NodeId, session.Version, services.Files.DirectoryOf(_task.NodeId), dependencies)
+            {
+                Node = services.TemplateNode,
+                Driver = services.NetworkSync.Driver,
+                IsDevice = static path => FileStatus.Get(path, followLink: true).Kind == FileKind.Device,
+            });
+    }
+
+    private async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(CancellationToken stop) =>
+        [.. await dependencies.Networks.GetContainerNetworksAsync(_task, stop), .. LocalNetworks.Of(_task)];
+
+    private async Task<EngineNetworkLease> AcquireNetworksAsync(CancellationToken stop) =>
+        await services.Networks.AcquireAsync(await GetNetworksAsync(stop), _task.NodeId, stop);
+
+    // The agent may have crashed before the container was connected to all its networks.
+    private async Task FinishPrepareAsync(ContainerInspectResponse container, CancellationToken stop)
+    {
+        if (_task.Networks.Count > 1 && !ContainerEnd.WasStarted(container))
+        {
+            using EngineNetworkLease lease = await AcquireNetworksAsync(stop);
+            await ConnectAsync(ContainerNetworks.Of(_task, lease.Networks), stop);
+        }
+    }
+
+    // A container is created in its first network. Engines before API 1.44 reject more. A stopped container ignores a repeated call.
+    private async Task ConnectAsync(IReadOnlyList<ContainerJoin> joins, CancellationToken stop)
+    {
+        foreach (ContainerJoin join in joins.Skip(1))
+        {
+            var parameters = new NetworkConnectParameters { Container = _container.Id!, EndpointConfig = join.Endpoint };
+            await services.Access.CallAsync((client, token) => client.Networks.ConnectNetworkAsync(join.Network, parameters, token), stop);
+        }
+    }
+
+    private async Task WaitHealthyAsync(CancellationToken stop)
+    {
+        Task<ContainerInspectResponse?> wait = _container.WaitUntilAsync(
+            static c => c is null || ContainerEnd.HasEnded(c) || !ContainerEnd.IsStartingHealth(c), stop);
+        ContainerInspectResponse? now = await StopIfUnreadableAsync(wait, stop);
+        if (now is null || ContainerEnd.HasEnded(now))
+        {
+            // Without a health check, the container may have ended already. Then the wait call reports its result.
+            if (now is null || now.State?.Health is { Status: not "none" and not "" and not null })
+            {
+                _container.KeepStopped();
+                ContainerEnd.ThrowIfFailed(now, _container.Name);
+            }
+        }
+        else if (ContainerEnd.IsUnhealthy(now))
+        {
+            await StopAsync(stop);
+            throw new TaskControllerException(ContainerEnd.UnhealthyText(now));
+        }
+    }
+
+    // Another container will replace a container that the engine cannot read. So this one must stop first.
+    private async Task<ContainerInspectResponse?> StopIfUnreadableAsync(Task<ContainerInspectResponse?> read, CancellationToken stop)
+    {
+        try
+        {
+            return await read;
+        }
+        catch (TaskControllerException)
+        {
+            await dependencies.Networks.DrainAsync(_task, stop);
+            if (await _container.FindIdAsync(stop))
+            {
+                await StopAsync(stop);
+            }
+
+            throw;
+        }
+    }
+
+    private Task StopAsync(CancellationToken stop) =>
+        _container.StopAsync(ContainerPlanner.StopGrace(_task.Spec?.Container) ?? services.Options.StopGracePeriod, stop);
+
+    private async Task CallAsync(Func<CancellationToken, Task> call, CancellationToken cancellationToken)
+    {
+        CheckOpen();
+        using var both = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, _closed.Token);
+        try
+        {
+            await call(both.Token);
+        }
+        catch (OperationCanceledException) when (_isClosed && !cancellationToken.IsCancellationRequested)
+        {
+            CheckOpen();
+        }
+        catch (DockerApiException e)
+        {
+            throw new TaskControllerException(EngineAccess.GetMessage(e), e);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new TaskControllerException($"task {_task.Id}: {e.Message}", e);
+        }
+    }
+
+    private void CheckOpen()
+    {
+        if (_isClosed)
+        {
+            throw TaskControllerException.Closed(_task.Id);
+        }
+    }
+
+    private TaskControllerException Fatal(string what) => new(string.Create(CultureInfo.InvariantCulture, $"task {_task.Id} {what}"));
+}
