@@ -136,8 +136,8 @@ public sealed class SwarmAgent : IAsyncDisposable
         Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
         _requests = new RequestFollower(
             options,
-            new ExecRunner(options, _tasks, connector, _logger, _stopping.Token),
-            new UsageReporter(options, _tasks, _mailbox, _logger),
+            new ExecRunner(options, () => _tasks.Running, connector, _logger, _stopping.Token),
+            new UsageReporter(options, () => _tasks.Running, _mailbox, _logger),
             new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
             _mailbox,
             _logger);

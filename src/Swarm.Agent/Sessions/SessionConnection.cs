@@ -33,6 +33,9 @@ internal sealed class SessionConnection(int epoch, IRpcConnection connection, Ac
 
     internal void PartEnded(SessionPart part, StatusCode status, string detail) => onInput(new SessionInput.PartEnded(epoch, part, status, detail));
 
+    /// <summary>Ends the session, because the manager did not accept the statuses of tasks.</summary>
+    internal void ReportFailed(Status status) => PartEnded(SessionPart.Report, status.StatusCode, status.Detail);
+
     internal void Report(SessionInput input) => onInput(input);
 
     /// <summary>Cancels all calls and closes the connection.</summary>

@@ -155,7 +155,7 @@ internal sealed partial class StatusReporter
             case StatusCode.InvalidArgument or StatusCode.NotFound or StatusCode.Aborted:
                 // The manager no longer knows the session.
                 _core.BatchFailed();
-                connection.PartEnded(SessionPart.Report, error.StatusCode, error.Status.Detail);
+                connection.ReportFailed(error.Status);
                 return;
             default:
                 LogFailed(_logger, RpcErrors.ToSwarmException(error).Message);

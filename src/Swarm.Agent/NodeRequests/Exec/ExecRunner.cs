@@ -13,12 +13,12 @@ namespace Swarm.Agent.Requests;
 /// session can change its connection at any time. Runs only in the agent's mailbox.
 /// </summary>
 /// <param name="options">The options of the agent.</param>
-/// <param name="tasks">The tasks of the node.</param>
+/// <param name="getRunning">Gets the running tasks of the node.</param>
 /// <param name="connector">Connects to managers.</param>
 /// <param name="logger">Receives errors.</param>
 /// <param name="stopping">Cancelled when the agent stops. This ends all programs.</param>
 internal sealed partial class ExecRunner(
-    SwarmAgentOptions options, TaskSet tasks, IRpcConnector connector, ILogger logger, CancellationToken stopping)
+    SwarmAgentOptions options, Func<IEnumerable<TaskRunner>> getRunning, IRpcConnector connector, ILogger logger, CancellationToken stopping)
 {
     private int _running;
 
@@ -59,7 +59,7 @@ internal sealed partial class ExecRunner(
 
     private async Task RunAsync(ExecStart start, AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call)
     {
-        TaskRunner? task = tasks.Running.FirstOrDefault(runner => runner.Id == start.TaskId);
+        TaskRunner? task = getRunning().FirstOrDefault(runner => runner.Id == start.TaskId);
         if (FindRejection(start.TaskId, task) is { } rejection)
         {
             await RejectAsync(call, rejection);

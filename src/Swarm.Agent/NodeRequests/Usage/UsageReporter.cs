@@ -13,10 +13,10 @@ namespace Swarm.Agent.Requests;
 
 /// <summary>Measures the running tasks, and reports the values to the manager. Runs only in the agent's mailbox.</summary>
 /// <param name="options">The options of the agent.</param>
-/// <param name="tasks">The tasks of the node.</param>
+/// <param name="getRunning">Gets the running tasks of the node.</param>
 /// <param name="mailbox">The mailbox of the agent.</param>
 /// <param name="logger">Receives errors.</param>
-internal sealed partial class UsageReporter(SwarmAgentOptions options, TaskSet tasks, Mailbox mailbox, ILogger logger)
+internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnumerable<TaskRunner>> getRunning, Mailbox mailbox, ILogger logger)
 {
     // The first values need two measurements.
     private static readonly TimeSpan FirstInterval = TimeSpan.FromSeconds(1);
@@ -84,7 +84,7 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, TaskSet t
         var measured = new Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>(StringComparer.Ordinal);
         using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
         using CancellationTokenRegistration registration = end.Register(limit.Cancel);
-        TaskRunner[] running = [.. tasks.Running.Where(static task => task.Controller is ITaskUsageSource)];
+        TaskRunner[] running = [.. getRunning().Where(static task => task.Controller is ITaskUsageSource)];
         foreach (TaskRunner[] chunk in running.Chunk(options.MaxExecutorThreads))
         {
             Task[] calls = [.. chunk.Select(task => MeasureAsync(task, measured, limit.Token))];
