@@ -33,7 +33,7 @@ while [ $# -gt 0 ]; do
     --balancer) balancer=yes ;;
     --build) build_only=yes ;;
     --no-compile) compile=no ;;
-    -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
     *) echo "Error: unknown argument '$arg'. The arguments are --once, --docker, --docker-cli, --mesh, --balancer, --managers N, --build and --help." >&2; exit 2 ;;
   esac
 done
@@ -43,7 +43,7 @@ build() {
   local name project samples=(swarmd swarmctl WebReplica) projects
   [ $build_only = no ] || samples+=(swarm-rafttool)
   projects=("${samples[@]/#/samples/}")
-  [ $mesh = no ] || projects+=(benchmarks/MeshLoad)
+  [ $mesh = no ] || projects+=(benchmarks/LoadClients)
   if [ $compile = yes ]; then
     echo "Building. The first build takes one or two minutes."
     for project in "${projects[@]}"; do
@@ -58,7 +58,23 @@ build() {
   done
 }
 
-[ $balancer = no ] || exec eng/balancer.sh "$once"
+# With --once, it runs with IPVS and without. The exit code is 0 if the processes received the correct shares of the connections.
+show_balancer() {
+  local program=artifacts/bin/Balancer/release/Balancer
+  need_dotnet && need iproute2 ip iptables iptables nftables nft || exit 1
+  [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run: sudo ./run.sh --balancer" >&2; exit 1; }
+  echo "Building."
+  build_with_dotnet samples/Balancer || { echo "Error: samples/Balancer does not build. See the errors above." >&2; exit 1; }
+  [ $once = yes ] || exec "$program"
+
+  "$program" --once || exit 1
+  [ ! -e /proc/net/ip_vs ] || exit 0
+  echo "This kernel has no IPVS. Starting a separate kernel that has it. This takes some seconds."
+  need user-mode-linux linux.uml kmod modprobe || exit 1
+  exec eng/kernel-lab.sh -m 1G -t 120 -- "$program" --once
+}
+
+[ $balancer = no ] || show_balancer
 if [ $mesh = yes ] || [ $docker_cli = yes ]; then
   [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run this script with sudo." >&2; exit 1; }
   need_engine && need iptables iptables nftables nft || exit 1

@@ -5,15 +5,15 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
-. eng/native.sh
-need_native "$machine" || exit 1
+help_if_requested "$@"
+need_native "$architecture_here" || exit 1
 
 bad=0
 for sample in swarmctl swarmd; do
   out="artifacts/aot/$sample"
   log="$out.log"
   started=$SECONDS
-  publish_native "$sample" "$machine" "$out" || { bad=1; continue; }
+  publish_native "$sample" "$architecture_here" "$out" || { bad=1; continue; }
 
   # The warnings, counted for each assembly.
   warnings=$(grep -oE "warning IL[0-9]+: .*" "$log" | sed -E 's/^warning (IL[0-9]+): ([A-Za-z0-9.]+).*/  \1 \2/' | sort | uniq -c | sort -rn)

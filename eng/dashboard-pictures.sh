@@ -3,6 +3,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
+help_if_requested "$@"
 need_dotnet
 need_browser
 build_with_dotnet tests/Swarm.DashboardPage.Tests

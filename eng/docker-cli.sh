@@ -4,12 +4,12 @@
 set -uo pipefail
 once=${1:-no} executor=docker
 root=$(cd "$(dirname "$0")/.." && pwd)
-. "$root/eng/hosts.sh"
-. "$root/eng/image.sh"
+. "$root/eng/need.sh"
+help_if_requested "$@"
+. "$root/eng/docker.sh"
 web_server "$root"
 own_network "$@"
 . "$root/eng/tour.sh"
-. "$root/eng/docker-join.sh"
 leave() { stop_engines; }
 
 # show COMMAND: prints a command and runs it.

@@ -8,21 +8,21 @@
 #   takeover   our manager replaces the manager of a Docker swarm: no task restarts, and no request to a published port fails
 set -uo pipefail
 cd "$(dirname "$0")/.."
+. eng/need.sh
+help_if_requested "$@"
 root=$PWD
 parts=("$@")
 [ ${#parts[@]} -gt 0 ] || parts=(rollout workers speed takeover)
 for part in "${parts[@]}"; do
-  case "$part" in rollout | workers | speed | takeover) ;; *) sed -n '4,8s/^# \{0,1\}//p' "$0" >&2; exit 2 ;; esac
+  case "$part" in rollout | workers | speed | takeover) ;; *) echo "Error: unknown part '$part'; see --help." >&2; exit 2 ;; esac
 done
 
 if [ -z "${KERNEL_LAB:-}" ]; then
-  . eng/need.sh
-  . eng/native.sh
-  need_native "$machine" && need_engine || exit 1
+  need_native "$architecture_here" && need_engine || exit 1
   need user-mode-linux linux.uml kmod modprobe iptables iptables ipvsadm ipvsadm jq jq || exit 1
-  build_with_dotnet benchmarks/MeshLoad || exit 1
+  build_with_dotnet benchmarks/LoadClients || exit 1
   # On this kernel, native programs start three times as fast. Their compilation takes five minutes.
-  for program in swarmd swarmctl; do publish_native "$program" "$machine" "artifacts/aot/$program" || exit 1; done
+  for program in swarmd swarmctl; do publish_native "$program" "$architecture_here" "artifacts/aot/$program" || exit 1; done
   failed=0
   for part in "${parts[@]}"; do
     echo "==== $part"
@@ -46,10 +46,9 @@ fi
 [ "$part" != rollout ] || SWARM_MESH_HOSTS=2 SWARM_MESH_RATE=half exec eng/mesh.sh yes
 
 executor=docker
-. eng/hosts.sh
+. eng/docker.sh
 own_network "$part"
 . eng/tour.sh
-. eng/image.sh
 remote=$network.254:4242
 
 leave() {
@@ -68,7 +67,7 @@ join() {
 
 # start_load RATE ADDRESS...: requests a page all the time.
 start_load() {
-  artifacts/bin/MeshLoad/release/MeshLoad "$@" >"$state/load" 2>&1 &
+  artifacts/bin/LoadClients/release/LoadClients mesh "$@" >"$state/load" 2>&1 &
   loader=$!
   eventually "$2 responds" grep -q running "$state/load"
 }

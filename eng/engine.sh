@@ -16,7 +16,7 @@
 set -uo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 . "$here/need.sh"
-. "$here/image.sh"
+. "$here/docker.sh"
 temp=${TMPDIR:-/tmp}
 name=engine live=no size= driver= label= machine=no commanded=no inside= all=("$@")
 current=$(dirname "$here")/artifacts/tools/docker/usr drivers=(overlay2 vfs) settings='{}'
@@ -36,7 +36,7 @@ while [ $# -gt 0 ]; do
     --machine) machine=yes ;;
     --commanded) commanded=yes ;;
     --inside) inside=$2; shift ;;
-    -h | --help) sed -n '2,16s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) help_if_requested "$1" ;;
     *) echo "Error: unknown argument '$1'; see --help." >&2; exit 2 ;;
   esac
   shift

@@ -2,10 +2,9 @@
 # Prints the failed tests of a test project, at most 10, and then the end of its log. The output of other programs can stand between the lines of a test.
 # usage: eng/failed-tests.sh LOG
 set -uo pipefail
-if [ $# -ne 1 ] || [ ! -r "$1" ]; then
-  sed -n '2,3s/^# \{0,1\}//p' "$0" >&2
-  exit 2
-fi
+. "$(dirname "$0")/need.sh"
+help_if_requested "$@"
+[ $# -eq 1 ] && [ -r "$1" ] || { echo "Error: the argument must be one log of artifacts/test-logs; see --help." >&2; exit 2; }
 
 # The runner prints the name of a failed test with 4 spaces before it, and its details with 6 or more. Logs of nodes have details with 6 spaces, too.
 LC_ALL=C awk -v max=10 -v first=25 -v last=15 '

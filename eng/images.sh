@@ -5,8 +5,9 @@
 set -uo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/eng/need.sh"
-. "$root/eng/image.sh"
-[ $# -gt 0 ] || { sed -n '2,4s/^# \{0,1\}//p' "$0" >&2; exit 2; }
+. "$root/eng/docker.sh"
+help_if_requested "$@"
+[ $# -gt 0 ] || { echo "Error: the endpoints of the engines are missing; see --help." >&2; exit 2; }
 command -v apt-get >/dev/null 2>&1 || { echo "Error: this machine has no apt-get, from which the images get their programs." >&2; exit 1; }
 need curl curl || exit 1
 [ -x /bin/busybox ] || need busybox-static busybox || exit 1

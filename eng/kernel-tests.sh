@@ -4,6 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
+help_if_requested "$@"
 need user-mode-linux linux.uml kmod modprobe iproute2 ip iptables iptables ipvsadm ipvsadm busybox-static busybox
 tests=artifacts/bin/Swarm.Kernel.Tests/release/Swarm.Kernel.Tests
 if [ "${1:-}" = --short ]; then

@@ -19,7 +19,7 @@ packages=systemd-sysv,dbus,openssh-server,sudo,python3,python3-apt,iproute2,proc
 
 case "${1:-}" in
   '') echo "Error: the names of the machines are missing; see --help." >&2; exit 2 ;;
-  -h | --help) sed -n '2,9s/^# \{0,1\}//p' "$0"; exit 0 ;;
+  -h | --help) help_if_requested "$1" ;;
 esac
 if [ "$(id -u)" != 0 ]; then echo "Error: only root can start machines. Run this script with sudo." >&2; exit 1; fi
 

@@ -3,6 +3,8 @@
 set -uo pipefail
 once=${1:-no} managers=${2:-3} workers=2 executor=process
 root=$(cd "$(dirname "$0")/.." && pwd)
+. "$root/eng/need.sh"
+help_if_requested "$@"
 . "$root/eng/tour.sh"
 
 socket_of() { echo "$state/node-$1/swarm.sock"; }

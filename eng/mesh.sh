@@ -5,8 +5,9 @@
 set -uo pipefail
 once=${1:-no} rate=${SWARM_MESH_RATE:-500} hosts=${SWARM_MESH_HOSTS:-3} executor=docker
 root=$(cd "$(dirname "$0")/.." && pwd)
-. "$root/eng/hosts.sh"
-. "$root/eng/image.sh"
+. "$root/eng/need.sh"
+help_if_requested "$@"
+. "$root/eng/docker.sh"
 web_server "$root"
 own_network "$@"
 . "$root/eng/tour.sh"
@@ -21,7 +22,7 @@ leave() {
 
 # start_load RATE: lets a client request the page from all hosts, RATE times per second, each time with a new connection.
 start_load() {
-  "$root/artifacts/bin/MeshLoad/release/MeshLoad" "$1" "${addresses[@]}" >"$state/load" 2>&1 &
+  "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "$1" "${addresses[@]}" >"$state/load" 2>&1 &
   loader=$!
   eventually "the first request gets its page" grep -q running "$state/load"
 }

@@ -1,5 +1,32 @@
 #!/usr/bin/env bash
-# Functions for the other scripts: install missing packages, and run long commands that Ctrl-C can stop.
+# Functions for the other scripts: print their help, install missing packages, run long commands that Ctrl-C can stop, and build programs.
+
+# ---- arguments
+
+# help_if_requested ARGUMENT...: if the first argument is -h or --help, prints the comment at the start of the script and exits.
+help_if_requested() {
+  [[ ${1:-} = -h || ${1:-} = --help ]] || return 0
+  # The script may have changed its directory, so a relative $0 is no longer valid.
+  sed -n '1d; /^#/!q; s/^# \{0,1\}//p' "$(dirname "${BASH_SOURCE[0]}")/${0##*/}"
+  exit 0
+}
+
+# run_named PREFIX NAME [ARGUMENT...]: calls the function PREFIX_NAME of the script. A '-' in the name is a '_' in the function.
+run_named() {
+  local prefix=$1 name=${2:-} names
+  help_if_requested "$name"
+  help_if_requested "${3:-}"
+  if ! declare -F "${prefix}_${name//-/_}" >/dev/null; then
+    names=$(compgen -A function "${prefix}_" | sed "s/^${prefix}_//; s/_/-/g" | paste -sd ' ')
+    [ -z "$name" ] && name="the name is missing" || name="unknown name '$name'"
+    echo "Error: $name. Use one of these names, or --help: $names" >&2
+    exit 2
+  fi
+  need_dotnet || exit 1
+  "${prefix}_${name//-/_}" "${@:3}"
+}
+
+# ---- packages
 
 # install_packages ARGUMENT...: runs apt-get install. It must not ask questions, because its output is not visible.
 install_packages() {
@@ -145,16 +172,13 @@ need_dotnet() {
   fi
 }
 
+# ---- long commands
+
 # attended COMMAND...: runs a long command. Ctrl-C and SIGTERM stop it and this script immediately. Without this function, the shell waits for a foreground
 # command before it handles a signal, and a background command does not receive Ctrl-C.
 attended() {
   "$@" &
   attended_wait $!
-}
-
-# build_with_dotnet ARGUMENT...: runs dotnet build. The settings switch off optimisations for long-running programs, which saves a third of the time.
-build_with_dotnet() {
-  DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 attended dotnet build "$@" -c Release -v:q -nologo -clp:ErrorsOnly
 }
 
 # attended_wait PID: waits for a background command in the same way.
@@ -176,4 +200,60 @@ attended_end() {
   exit "$1"
 }
 
+# ---- builds
+
+# build_with_dotnet ARGUMENT...: runs dotnet build. The settings switch off optimisations for long-running programs, which saves a third of the time.
+build_with_dotnet() {
+  DOTNET_TieredPGO=0 DOTNET_EnableWriteXorExecute=0 attended dotnet build "$@" -c Release -v:q -nologo -clp:ErrorsOnly
+}
+
+# build_and_run PROJECT [ARGUMENT...]: builds a project, for example samples/Simulate. Its program then replaces the script.
+build_and_run() {
+  build_with_dotnet "$1" || exit 1
+  exec "artifacts/bin/${1##*/}/release/${1##*/}" "${@:2}"
+}
+
+# triple_of ARCHITECTURE: prints the name of an architecture in the names of compilers.
+triple_of() { case "$1" in x64) echo x86_64-linux-gnu ;; arm64) echo aarch64-linux-gnu ;; esac; }
+
+# need_native ARCHITECTURE: installs a linker, if necessary for the other architecture.
+need_native() {
+  local triple
+  triple=$(triple_of "$1")
+  [ -n "$(triple_of "$architecture_here")" ] || { echo "Error: native programs can be built on x64 and arm64, not on $(uname -m)." >&2; return 1; }
+  need_dotnet || return 1
+  if [ "$1" != "$architecture_here" ]; then
+    local packages=(clang clang "gcc-${triple//_/-}" "$triple-gcc") library=libc6-dev-arm64-cross
+    [ "$1" = arm64 ] || library=libc6-dev-amd64-cross
+    [ -e "/usr/$triple/lib/libc.so" ] || packages+=("$library" "/usr/$triple/lib/libc.so")
+    need "${packages[@]}"
+    return
+  fi
+  command -v clang >/dev/null 2>&1 || need gcc gcc || return 1
+  [ -e /usr/include/zlib.h ] || need zlib1g-dev zlib-header
+}
+
+# publish_native PROGRAM ARCHITECTURE FOLDER: publishes a program into an empty folder. The log is in FOLDER.log.
+# With quick=yes, the folder contains .NET instead of a native program.
+publish_native() {
+  local options=(-p:SwarmAot=true)
+  if [ "${quick:-no}" = yes ]; then
+    options=(--self-contained)
+  elif [ "$2" != "$architecture_here" ]; then
+    options+=("-p:ObjCopyName=$(triple_of "$2")-objcopy")
+  elif ! command -v clang >/dev/null 2>&1; then
+    options+=(-p:CppCompilerAndLinker=gcc)
+  fi
+  rm -rf "$3"
+  mkdir -p "$3"
+  # Because of the option -r, the output of the usual build stays as it is.
+  # But the list of packages is shared, so the last command restores it.
+  attended dotnet publish "samples/$1" -c Release -r "linux-$2" -p:TreatWarningsAsErrors=false -o "$3" -v:q -nologo \
+    "${options[@]}" >"$3.log" 2>&1 </dev/null && dotnet restore "samples/$1" -v:q >>"$3.log" 2>&1 </dev/null && return 0
+  echo "Error: $1 cannot be published for $2. The complete log is in $3.log." >&2
+  grep -E 'error' "$3.log" | sed -E 's/ \[[^]]*\]$//' | sort -u | head -n 20 >&2
+  return 1
+}
+
+architecture_here=$(uname -m | sed 's/x86_64/x64/; s/aarch64/arm64/')
 export DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_NOLOGO=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1

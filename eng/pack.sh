@@ -6,6 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
+help_if_requested "$@"
 need_dotnet
 need unzip unzip
 build=-p:ContinuousIntegrationBuild=true

@@ -4,6 +4,7 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
+help_if_requested "$@"
 commit=$(cat eng/previous-version) || exit 1
 folder=artifacts/previous/$commit
 program=$PWD/$folder/artifacts/bin/swarmd/release/swarmd

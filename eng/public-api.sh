@@ -5,6 +5,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
+help_if_requested "$@"
 need_dotnet
 
 packages=("$@")

@@ -12,7 +12,6 @@
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
-. eng/native.sh
 umask 022
 parts=() architectures=() out=artifacts/release base=() quick=no compression=-Zxz
 while [ $# -gt 0 ]; do
@@ -22,13 +21,13 @@ while [ $# -gt 0 ]; do
     --out) out=${2:-}; shift ;;
     --base-image) base=("-p:ContainerBaseImage=${2:-}"); shift ;;
     --quick) quick=yes compression=-Znone ;;
-    -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) help_if_requested "$1" ;;
     *) echo "Error: unknown argument '$1'. Use programs, deb, image, --arch, --out, --base-image, --quick or --help." >&2; exit 2 ;;
   esac
   shift
 done
 [ ${#parts[@]} -gt 0 ] || parts=(programs deb image)
-[ ${#architectures[@]} -gt 0 ] || architectures=("$machine")
+[ ${#architectures[@]} -gt 0 ] || architectures=("$architecture_here")
 for architecture in "${architectures[@]}"; do
   case "$architecture" in x64 | arm64) ;; *) echo "Error: --arch must be x64 or arm64, not '$architecture'." >&2; exit 2 ;; esac
 done

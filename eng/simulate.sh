@@ -1,9 +1,38 @@
 #!/usr/bin/env bash
-# Runs the simulated cluster with faults for many seeds.
-# usage: eng/simulate.sh [FIRST_SEED] [COUNT] [NODES] [TASKS] [FAULTS] [LOSS]      default: 500 seeds from seed 1
+# Runs a simulation with faults for more seeds than ./test.sh does, or repeats one seed. A simulation that fails prints its seed.
+# usage: eng/simulate.sh NAME [FIRST_SEED] [SEEDS] [ARGUMENT...]      the default of FIRST_SEED is 1
+#
+#   cluster FIRST_SEED SEEDS [NODES] [TASKS] [FAULTS] [LOSS]
+#                                        a cluster that must run all tasks in the end (default: 500 seeds)
+#   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks the rules after each step (default: 1,000 seeds, 60 steps)
+#   managers FIRST_SEED SEEDS [ACTIONS]  complete managers; each node must end as commanded last (default: 20,000 seeds). With one seed, it prints
+#                                        everything that happens. ACTIONS selects some actions of this seed, for example 0,3,7
+#   raft FIRST_SEED SEEDS [trace]        Raft members, without and with lost directories (default: one seed); trace prints all events.
+#                                        With SWARM_RAFT_SIM_ONLY=WithLostDirectories, it runs only the second kind
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
-need_dotnet
-dotnet build samples/Simulate -c Release -v:q -nologo
-exec artifacts/bin/Simulate/release/Simulate "${1:-1}" "${2:-500}" "${@:3}"
+
+# These simulations allocate much memory, and almost all of it is soon unused. A larger first generation saves most garbage collections.
+large_generation=(DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1)
+
+simulate_cluster() { build_and_run samples/Simulate "${1:-1}" "${2:-500}" "${@:3}"; }
+
+simulate_histories() {
+  export SWARM_HISTORY_FIRST=${1:-1} SWARM_HISTORY_COUNT=${2:-1000} SWARM_HISTORY_STEPS=${3:-60} "${large_generation[@]}"
+  build_and_run tests/Swarm.Testing.Tests -noColor -method '*RandomHistoryTests.AllOperations_*'
+}
+
+simulate_managers() {
+  export SWARM_MANAGERS_SIM_FIRST=${1:-1} SWARM_MANAGERS_SIM_COUNT=${2:-20000} "${large_generation[@]}"
+  [ -z "${3:-}" ] || export SWARM_MANAGERS_SIM_ACTIONS=$3
+  build_and_run tests/Swarm.Hosting.Tests -noColor -method '*SimulatedManagersTests.RandomScenarios_*'
+}
+
+simulate_raft() {
+  export SWARM_RAFT_SIM_FIRST=${1:-1} SWARM_RAFT_SIM_COUNT=${2:-1} SWARM_RAFT_SIM_GO_ON=1
+  [ "${3:-}" != trace ] || export SWARM_RAFT_SIM_TRACE=1
+  build_and_run tests/Swarm.Testing.Tests -noColor -method "*RaftSimulationTests.Seeds_${SWARM_RAFT_SIM_ONLY:-}*"
+}
+
+run_named simulate "$@"

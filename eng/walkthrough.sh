@@ -3,6 +3,8 @@
 set -uo pipefail
 once=${1:-no} executor=${2:-process}
 root=$(cd "$(dirname "$0")/.." && pwd)
+. "$root/eng/need.sh"
+help_if_requested "$@"
 . "$root/eng/tour.sh"
 leave() { [ "$executor" = process ] || leave_engine; }
 
@@ -24,7 +26,7 @@ case "$executor" in
     }
     ;;
   docker)
-    . "$root/eng/image.sh"
+    . "$root/eng/docker.sh"
     engine=${DOCKER_HOST:-unix:///var/run/docker.sock}
     image=swarm-walkthrough tag=${state##*.}
     work=(--image "$image:$tag" --no-resolve-image --args web)

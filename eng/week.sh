@@ -13,12 +13,13 @@
 set -uo pipefail
 root=$(cd "$(dirname "$0")/.." && pwd)
 cd "$root"
+. "$root/eng/need.sh"
 week=(upgrade release bad_image drain restart kill slow_engine full_disk wrong_clock reboot lost_disk expired_certificate restore new_machines)
 short=(release drain slow_engine reboot lost_disk)
 steps=() machines=6 all=yes executor=docker keep=no compile=yes
 for argument in "$@"; do
   case "$argument" in
-    -h | --help) sed -n '2,12s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) help_if_requested "$argument" ;;
     --list) printf '%s\n' "${week[@]}"; exit 0 ;;
     --short) steps=("${short[@]}") machines=4 all=no ;;
     --keep) keep=yes ;;
@@ -30,12 +31,10 @@ for argument in "$@"; do
 done
 [ ${#steps[@]} -gt 0 ] || steps=("${week[@]}")
 [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run this script with sudo." >&2; exit 1; }
-. "$root/eng/need.sh"
-. "$root/eng/hosts.sh"
-. "$root/eng/image.sh"
+. "$root/eng/docker.sh"
 need_engine && need nftables nft faketime faketime && need_prometheus || exit 1
 if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
-  [ $compile = no ] || { ./run.sh --build && build_with_dotnet benchmarks/MeshLoad; } || exit 1
+  [ $compile = no ] || { ./run.sh --build && build_with_dotnet benchmarks/LoadClients; } || exit 1
   [[ " ${steps[*]} " != *" upgrade "* ]] || "$root/eng/previous-build.sh" >/dev/null || exit 1
 fi
 web_server "$root"
@@ -449,7 +448,7 @@ for port in "${ports[@]}"; do
     servers+=("$network.$n:$port")
   done
 done
-SWARM_MESH_LIMIT=10 SWARM_MESH_LOG=$state/failures "$root/artifacts/bin/MeshLoad/release/MeshLoad" "${SWARM_WEEK_RATE:-20}" "${servers[@]}" >"$state/load" 2>&1 &
+SWARM_MESH_LIMIT=10 SWARM_MESH_LOG=$state/failures "$root/artifacts/bin/LoadClients/release/LoadClients" mesh "${SWARM_WEEK_RATE:-20}" "${servers[@]}" >"$state/load" 2>&1 &
 loader=$!
 eventually "the first request gets its page" grep -q running "$state/load"
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // usage: Swarm.Benchmarks costs [ROW...]      prints what the control plane costs; Costs/CostTable.cs has the names of the rows
+//        Swarm.Benchmarks managers ...        measures changes on complete managers; see eng/bench.sh
 //        Swarm.Benchmarks --filter '*Store*'  runs benchmarks with BenchmarkDotNet
 using BenchmarkDotNet.Running;
 using Swarm.Benchmarks.Costs;
@@ -7,6 +8,10 @@ using Swarm.Benchmarks.Costs;
 if (args is ["costs", .. string[] rows])
 {
     await CostTable.PrintAsync(rows);
+}
+else if (args is ["managers", .. string[] rest])
+{
+    await Managers.ManagerTable.RunAsync(rest);
 }
 else
 {

@@ -62,7 +62,7 @@ internal sealed class SimulatedScenarios(ulong first, int count, Action<string> 
     {
         SimulatedResult result = scenario.Run(keepsLogs: true);
         return $"seed {scenario.Seed}: {result.Error}\n{result.History}\n"
-            + $"repeat: eng/simulate-managers.sh 1 {scenario.Seed} {string.Join(',', scenario.Kept)}";
+            + $"repeat: eng/simulate.sh managers {scenario.Seed} 1 {string.Join(',', scenario.Kept)}";
     }
 
     private void AddEffects(IReadOnlyDictionary<SimulatedActionKind, int> effects)

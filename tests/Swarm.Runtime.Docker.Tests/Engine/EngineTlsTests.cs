@@ -208,7 +208,7 @@ public sealed class EngineTlsTests : IDisposable
 
     private async Task<(int Exit, string Output)> CurlAsync(FakeEngine fake)
     {
-        string script = Path.Combine(ExecutorsDocumentTests.Root, "eng", "image.sh");
+        string script = Path.Combine(ExecutorsDocumentTests.Root, "eng", "docker.sh");
         var start = new ProcessStartInfo("bash", ["-c", $". '{script}'; engine_curl '{fake.Endpoint.OriginalString}' /info"])
         {
             RedirectStandardOutput = true, RedirectStandardError = true,

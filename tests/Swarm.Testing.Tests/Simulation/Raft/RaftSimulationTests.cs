@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Swarm.Simulation.Tests.Raft;
 
-/// <summary>Tests Raft members with faults, from seeds. <c>eng/raft-sim.sh</c> runs any number of seeds, and can repeat one.</summary>
+/// <summary>Tests Raft members with faults, from seeds. <c>eng/simulate.sh raft</c> runs any number of seeds, and can repeat one.</summary>
 public sealed class RaftSimulationTests(ITestOutputHelper output)
 {
     private static readonly string? Wanted = Environment.GetEnvironmentVariable("SWARM_RAFT_SIM_FIRST");
@@ -40,7 +40,7 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
             }
             catch (RaftSimulationException e)
             {
-                failures.Add($"seed {seed}: {e}\nreplay: eng/raft-sim.sh {seed} 1 trace");
+                failures.Add($"seed {seed}: {e}\nreplay: eng/simulate.sh raft {seed} 1 trace");
                 Say(failures[^1]);
                 if (!goOn)
                 {

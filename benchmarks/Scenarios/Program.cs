@@ -1,0 +1,31 @@
+// SPDX-License-Identifier: Apache-2.0
+// Measures parts of the toolkit with the default settings of .NET. eng/bench.sh and eng/soak.sh run this program, and describe the arguments.
+// With other arguments, for example --filter '*Append*', BenchmarkDotNet measures parts of Raft.
+using BenchmarkDotNet.Running;
+
+switch (args)
+{
+    case ["calibrate", .. string[] rest]:
+        return Calibrate.Calibration.Run(rest);
+    case ["converge", .. string[] rest]:
+        return await Converge.ConvergeScenario.RunAsync(rest);
+    case ["docker", .. string[] rest]:
+        return await DockerLoad.DockerScenario.RunAsync(rest);
+    case ["inproc", .. string[] rest]:
+        return await InProcessLoad.InProcessScenario.RunAsync(rest);
+    case ["large-snapshot", .. string[] rest]:
+        return await LargeSnapshot.SnapshotScenario.RunAsync(rest);
+    case ["net", .. string[] rest]:
+        return await NetworkingLoad.NetworkingScenario.RunAsync(rest);
+    case ["waiting-clients", .. string[] rest]:
+        return await WaitingClients.WaitingScenario.RunAsync(rest);
+    case ["raft-core", string seconds]:
+        RaftCore.Table.Print(int.Parse(seconds, null));
+        return 0;
+    case ["raft-log", string seconds]:
+        RaftLog.LatencyTable.Print(int.Parse(seconds, null));
+        return 0;
+    default:
+        BenchmarkSwitcher.FromAssembly(typeof(Program).Assembly).Run(args);
+        return 0;
+}

@@ -1,0 +1,62 @@
+#!/usr/bin/env bash
+# Measures speed and memory. benchmarks/README.md has results. SWARM_BENCH_DIR selects the disk.
+# usage: eng/bench.sh NAME [ARGUMENT...]
+#
+#   calibrate [SECONDS]       this machine: CPU, durable writes of 4 KiB, TLS round trips (default: 2 s for each). Most benchmarks run this one first.
+#                             Publish its result with your figures, otherwise they cannot be compared
+#   costs [ROW...]            time and memory of the control plane for each task
+#   managers [SECONDS] [ROW[:CALLERS]...]
+#                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
+#   raft [SECONDS]            the Raft core with three members in one process, and the log on disk (default: 5 s for each row)
+#   converge [RUNS] [NODES] [TASKS]
+#                             the time until an in-process cluster runs all tasks of a service (default: 20 runs, 3 nodes, 300 tasks)
+#   inproc [TASKS] [ROUNDS]   tasks inside the host program: the time until all run, and the memory for each (default: 10000 tasks, 5 rounds)
+#   docker [--runs N] [--replicas N] [--rounds N]
+#                             the start of containers: Engine API, docker run, our executor, our service, a service of the engine's own swarm mode
+#   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
+#                             clients that wait for services, as `docker service create` does, beside a Docker Engine
+#   net [ROUNDS]              the configuration of the kernel beside the usual tools, DNS, and overlays (default: 7 rounds). If this kernel has no IPVS,
+#                             it also runs under a separate kernel. Do not compare the figures of the two kernels
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. eng/need.sh
+scenarios=artifacts/bin/Scenarios/release/Scenarios
+
+# calibrate [SECONDS]: builds the program with the scenarios, and measures this machine.
+calibrate() {
+  build_with_dotnet benchmarks/Scenarios
+  "$scenarios" calibrate "$@"
+  echo
+}
+
+# with_engine SCENARIO [ARGUMENT...]: runs a scenario that starts swarmd and Docker Engines.
+with_engine() {
+  need_engine || exit 1
+  build_with_dotnet samples/swarmd
+  calibrate 1
+  exec "$scenarios" "$1" artifacts/bin/swarmd/release/swarmd "${@:2}"
+}
+
+bench_calibrate() { calibrate "$@"; }
+bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
+bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }
+bench_converge() { calibrate 1; exec "$scenarios" converge "$@"; }
+bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
+bench_docker() { with_engine docker "$@"; }
+bench_waiting_clients() { with_engine waiting-clients "$@"; }
+
+bench_raft() {
+  calibrate
+  "$scenarios" raft-core "${1:-5}"
+  echo
+  "$scenarios" raft-log "${1:-5}"
+}
+
+bench_net() {
+  need util-linux taskset user-mode-linux linux.uml kmod modprobe iproute2 ip iptables iptables nftables nft ipvsadm ipvsadm
+  build_with_dotnet benchmarks/Scenarios
+  "$scenarios" net "$@"
+  [ -e /proc/net/ip_vs ] || exec eng/kernel-lab.sh -m 2G -t 900 -- "$scenarios" net "$@"
+}
+
+run_named bench "$@"
