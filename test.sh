@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Builds everything and runs the tests. The last line is 'N passed, N failed, N skipped'. The exit code is 0 if no test failed.
 #
-#   ./test.sh           the tests that need no Docker Engine, no browser, no second kernel, no packages and no long-running cluster
+#   ./test.sh           the tests that need no Docker Engine, no browser, no second kernel, no packages and no long-running cluster;
+#                       long simulations run a quarter of their seeds
 #   ./test.sh --all     all projects, without the tests that install much software: machines with Ansible, Aspire, Arm releases, pictures of the dashboard
 #   ./test.sh NAME...   all tests of the projects that have a NAME in their name, for example Store or Install
 #   ./test.sh --list    only shows which projects run when
@@ -34,7 +35,7 @@ export DOTNET_EnableWriteXorExecute=0 DOTNET_TieredPGO=0 DOTNET_TC_CallCountThre
 all=no parts=()
 for argument in "$@"; do
   case "$argument" in
-    -h | --help) sed -n '2,7s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    -h | --help) sed -n '2,8s/^# \{0,1\}//p' "$0"; exit 0 ;;
     --list) echo "$table"; exit 0 ;;
     --all) all=yes; continue ;;
     -*) echo "Error: unknown argument '$argument'. Use --all, --list, parts of names of test projects, or --help." >&2; exit 2 ;;
@@ -43,6 +44,7 @@ for argument in "$@"; do
   parts+=("$argument")
 done
 [ ${#parts[@]} -eq 0 ] || all=yes
+[ $all = yes ] || export SWARM_FEW_SEEDS=yes # see tests/Shared/TestSeeds.cs
 
 finish() {
   # If the tests of installations fail early, their download still runs.
@@ -176,7 +178,6 @@ wait_for_one() {
 }
 
 mkdir -p artifacts/test-logs
-# Two projects run at the same time.
 prepare Swarm.Install.Tests eng/machines.sh --prepare
 [ $all = no ] || prepare Swarm.EndToEnd.Tests eng/previous-build.sh
 for name in $names; do
@@ -186,7 +187,8 @@ for name in $names; do
     continue
   fi
 
-  while [ ${#running[@]} -ge 2 ]; do wait_for_one; done
+  # Many tests wait for timers or other programs. With only two projects at a time, two processors are idle for a sixth of the time.
+  while [ ${#running[@]} -ge 3 ]; do wait_for_one; done
   run "$name" >"artifacts/test-logs/$name.log" 2>&1 &
   running[$!]=$name started[$!]=$SECONDS
 done

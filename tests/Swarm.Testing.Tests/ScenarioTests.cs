@@ -14,7 +14,7 @@ public sealed class ScenarioTests
 
     public static TheoryData<ulong> Seeds => Environment.GetEnvironmentVariable("SWARM_SEED") is { Length: > 0 } seed
         ? [ulong.Parse(seed, CultureInfo.InvariantCulture)]
-        : [.. Enumerable.Range(1, SeedCount).Select(i => (ulong)i)];
+        : [.. Enumerable.Range(1, TestSeeds.Of(SeedCount)).Select(i => (ulong)i)];
 
     [Theory]
     [MemberData(nameof(Seeds))]

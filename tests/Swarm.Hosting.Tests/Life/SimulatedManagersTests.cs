@@ -20,7 +20,7 @@ public sealed class SimulatedManagersTests
     public void RandomScenarios_EndAsCommandedLast()
     {
         ulong first = ulong.Parse(First ?? "1", CultureInfo.InvariantCulture);
-        int count = Count is null ? DefaultSeeds : int.Parse(Count, CultureInfo.InvariantCulture);
+        int count = Count is null ? TestSeeds.Of(DefaultSeeds) : int.Parse(Count, CultureInfo.InvariantCulture);
         if (count == 1)
         {
             Replay(Actions is null ? new SimulatedScenario(first) : new SimulatedScenario(first, ParseActions(Actions)));

@@ -21,7 +21,7 @@ public sealed class HistoryTests
     [Fact]
     public async Task Controllers_AfterAnyHistory_GiveWhatIsAskedForAndComeToRest()
     {
-        for (ulong seed = 1; seed <= 80; seed++)
+        for (ulong seed = 1; seed <= (ulong)TestSeeds.Of(80); seed++)
         {
             await using var world = new World();
             Play(world, seed, checkCounts: true);

@@ -16,7 +16,7 @@ public sealed class RaftNodeHistoryTests
     public void RandomHistories_NothingAcknowledgedIsLost_NothingRejectedHappens_ReadsAreLinearisable(bool onDisk)
     {
         string? desired = Environment.GetEnvironmentVariable("SWARM_RAFT_SEEDS");
-        int[] seeds = desired is null ? [.. Enumerable.Range(1, 60)] : desired.Contains('-', StringComparison.Ordinal)
+        int[] seeds = desired is null ? [.. Enumerable.Range(1, TestSeeds.Of(60))] : desired.Contains('-', StringComparison.Ordinal)
             ? [.. Enumerable.Range(Number(desired.Split('-')[0]), Number(desired.Split('-')[1]) - Number(desired.Split('-')[0]) + 1)] : [Number(desired)];
         foreach (int seed in seeds)
         {

@@ -13,7 +13,7 @@ public sealed class RandomGroupTests
     [Fact]
     public void RandomHistories_BreakNoLaw()
     {
-        string[] range = (Environment.GetEnvironmentVariable("SWARM_CORE_SEEDS") ?? "1-200").Split('-');
+        string[] range = (Environment.GetEnvironmentVariable("SWARM_CORE_SEEDS") ?? $"1-{TestSeeds.Of(200)}").Split('-');
         ulong from = ulong.Parse(range[0], CultureInfo.InvariantCulture), to = ulong.Parse(range[^1], CultureInfo.InvariantCulture);
         var failures = new List<string>();
         var counts = new List<(int Terms, ulong Applied, int Reads, int Changes, int Snapshots, int Crashes)>();

@@ -11,7 +11,8 @@ namespace Swarm.Raft.Tests.Storage;
 public sealed class CrashTests
 {
     // Set SWARM_RAFT_HISTORIES=100000 to run more histories.
-    private static readonly int Histories = int.Parse(Environment.GetEnvironmentVariable("SWARM_RAFT_HISTORIES") ?? "2500", null);
+    private static readonly int Histories =
+        int.Parse(Environment.GetEnvironmentVariable("SWARM_RAFT_HISTORIES") ?? $"{TestSeeds.Of(2500)}", null);
 
     [Fact]
     public void Histories_WithCrashesAndFaults_LoseNothingThatWasDurable()

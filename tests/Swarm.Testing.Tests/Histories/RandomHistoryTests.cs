@@ -23,7 +23,7 @@ public sealed class RandomHistoryTests
     public void AllOperations_InRandomOrder_KeepAllRules()
     {
         ulong first = ulong.Parse(First ?? "1", CultureInfo.InvariantCulture);
-        int count = int.Parse(Count ?? $"{DefaultSeeds}", CultureInfo.InvariantCulture);
+        int count = int.Parse(Count ?? $"{TestSeeds.Of(DefaultSeeds)}", CultureInfo.InvariantCulture);
         int steps = int.Parse(Steps ?? $"{DefaultSteps}", CultureInfo.InvariantCulture);
         var failures = new List<string>();
         var counts = new SortedDictionary<string, int>(StringComparer.Ordinal);

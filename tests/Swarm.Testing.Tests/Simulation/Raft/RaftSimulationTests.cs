@@ -22,10 +22,10 @@ public sealed class RaftSimulationTests(ITestOutputHelper output)
     private static RaftSimulationOptions WithLostDirectories(ulong seed) =>
         new() { Seed = seed, LostDirectories = true, LostMajority = seed % 4 == 0 };
 
-    private void Run(ulong seeds, Func<ulong, RaftSimulationOptions> create)
+    private void Run(int seeds, Func<ulong, RaftSimulationOptions> create)
     {
         ulong first = Number("SWARM_RAFT_SIM_FIRST", 1);
-        ulong count = Number("SWARM_RAFT_SIM_COUNT", Wanted is null ? seeds : 1);
+        ulong count = Number("SWARM_RAFT_SIM_COUNT", Wanted is null ? (ulong)TestSeeds.Of(seeds) : 1);
         bool trace = Environment.GetEnvironmentVariable("SWARM_RAFT_SIM_TRACE") is not null;
         bool goOn = Environment.GetEnvironmentVariable("SWARM_RAFT_SIM_GO_ON") is not null;
         var reports = new List<RaftSimulationReport>();

@@ -19,7 +19,7 @@ public sealed class GossipSafetyTests
     [Fact]
     public void RandomHistories_WithDamagedAndReplayedMessages_EndWithAgreement()
     {
-        for (int seed = 1; seed <= 500; seed++)
+        for (int seed = 1; seed <= TestSeeds.Of(500); seed++)
         {
             SimulatedGroup group = GossipGroupTests.Create(seed, 3 + (seed % 4), static o => o.SyncInterval = TimeSpan.FromSeconds(5));
             (group.Loss, group.Damage, group.Replay) = (group.Next(20), group.Next(8), group.Next(10));
