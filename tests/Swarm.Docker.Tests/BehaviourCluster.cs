@@ -8,7 +8,6 @@ using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
 using ApiTask = Swarm.Api.Objects.Task;
-using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using Engines = Docker.DotNet.Models;
 
 namespace Swarm.Docker.Tests;
@@ -85,8 +84,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
     }
 
     /// <summary>
-    /// Restores the initial state for the next test. All engines and nodes run, all nodes are active, and there are no containers and
-    /// volumes.
+    /// Restores the initial state for the next test. All engines and nodes run, and there are no containers and volumes.
     /// </summary>
     internal async Task RestoreAsync()
     {
@@ -99,7 +97,6 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
         {
             await StartEngineAgainAsync(engine);
             await ReviveAsync(engine);
-            await SetAvailabilityAsync(engine, Availability.Active);
         }
 
         await WaitUntilAsync("all services are removed", v => v is { Containers: 0, Known: 0 });
@@ -146,17 +143,6 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
     internal Task ScaleAsync(Service service, ulong replicas) =>
         Client.Services.UpdateAsync(service.Id, s => s.Replicated.Replicas = replicas);
 
-    internal async Task SetAvailabilityAsync(int node, Availability availability) =>
-        await Client.Nodes.UpdateAsync(await IdAsync(node), s => s.Availability = availability);
-
-    /// <summary>Kills a container directly on its engine.</summary>
-    internal Task KillContainerAsync(BehaviourTask task) =>
-        _clients[task.Engine].Containers.KillContainerAsync(task.ContainerId, new Engines.ContainerKillParameters { Signal = "SIGKILL" });
-
-    /// <summary>Removes a container directly from its engine.</summary>
-    internal Task RemoveContainerAsync(BehaviourTask task) =>
-        _clients[task.Engine].Containers.RemoveContainerAsync(task.ContainerId, new Engines.ContainerRemoveParameters { Force = true });
-
     /// <summary>Kills swarmd on a node with SIGKILL. Its containers continue.</summary>
     internal async Task KillNodeAsync(int node)
     {
@@ -195,7 +181,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
     }
 
     /// <summary>Removes a node permanently: stops swarmd and removes the node from the cluster.</summary>
-    internal async Task LeaveAsync(int node)
+    private async Task LeaveAsync(int node)
     {
         string id = await IdAsync(node);
         Assert.Equal(0, await _nodes[node].Process.StopAsync());

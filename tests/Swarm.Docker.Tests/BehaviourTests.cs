@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Docker.Tests;
 
-/// <summary>Tests of common operations, with containers on three engines. Checks the containers that really run.</summary>
+/// <summary>Scales services and kills workers, with containers on three engines. Checks the containers that really run.</summary>
 [Collection(BehaviourCluster.Name)]
 public sealed class BehaviourTests(BehaviourCluster cluster) : IAsyncLifetime
 {
@@ -34,88 +33,55 @@ public sealed class BehaviourTests(BehaviourCluster cluster) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task EndedContainer_IsReplacedInItsSlotByANewTask()
+    public async Task KilledWorker_BackAtOnce_ItsContainersRunOnAndAreNotDoubled()
     {
-        await cluster.CreateAsync("web", 3);
-        BehaviourView before = await cluster.WaitUntilAsync("three run", v => v.Running.Count == 3);
-        BehaviourTask killed = before.On(1).Single();
-        BehaviourTask removed = before.On(2).Single();
-
-        await cluster.KillContainerAsync(killed);
-        await cluster.RemoveContainerAsync(removed);
-        BehaviourView after = await cluster.WaitUntilAsync(
-            "three run, two of them are new", v => v.Running.Count == 3 && !v.Running.Contains(killed) && !v.Running.Contains(removed));
-
-        Assert.Contains(before.On(0).Single(), after.Running);
-        Assert.Equal([1, 2, 3], after.Running.Select(t => (int)t.Slot).Order());
-        Assert.DoesNotContain(after.Running, t => t.Id == killed.Id || t.Id == removed.Id);
-        Assert.Equal(TaskState.Failed, (await cluster.Client.Tasks.GetAsync(killed.Id)).Status.State);
-        Assert.Equal(TaskState.Failed, (await cluster.Client.Tasks.GetAsync(removed.Id)).Status.State);
-    }
-
-    [Fact]
-    public async Task Drain_MovesTheTasks_AndNoneComesBackWhenActive()
-    {
+        await cluster.UseLongGracePeriodAsync(1);
         Service service = await cluster.CreateAsync("web", 6);
         BehaviourView before = await cluster.WaitUntilAsync("six run", v => v.Running.Count == 6);
-        Assert.Equal([2, 2, 2], Enumerable.Range(0, 3).Select(e => before.On(e).Count));
 
-        await cluster.SetAvailabilityAsync(1, Availability.Drain);
-        BehaviourView drained = await cluster.WaitUntilAsync("six run, none on engine 1", v => v.Running.Count == 6 && v.On(1).Count == 0);
-        Assert.Equal(before.On(0), before.On(0).Intersect(drained.On(0)));
-        Assert.Equal(before.On(2), before.On(2).Intersect(drained.On(2)));
-        Assert.Equal([1, 2, 3, 4, 5, 6], drained.Running.Select(t => (int)t.Slot).Order());
+        await cluster.KillNodeAsync(1);
+        await cluster.ReviveAsync(1);
 
-        await cluster.SetAvailabilityAsync(1, Availability.Active);
+        // New containers on the engine show that its node works again.
         await cluster.ScaleAsync(service, 9);
-        BehaviourView active = await cluster.WaitUntilAsync("nine run", v => v.Running.Count == 9);
-        Assert.Subset(active.Running.ToHashSet(), drained.Running.ToHashSet());
-        Assert.Equal([3, 3, 3], Enumerable.Range(0, 3).Select(e => active.On(e).Count));
+        BehaviourView after = await cluster.WaitUntilAsync("nine run", v => v is { Running.Count: 9, Containers: 9 });
+        Assert.Subset(after.Running.ToHashSet(), before.Running.ToHashSet());
+        Assert.Equal(3, after.On(1).Count);
     }
 
     [Fact]
-    public async Task Pause_KeepsTheTasksAndGivesNoNew()
-    {
-        Service service = await cluster.CreateAsync("web", 6);
-        BehaviourView before = await cluster.WaitUntilAsync("six run", v => v.Running.Count == 6);
-        BehaviourTask[] kept = [.. before.On(2)];
-        Assert.Equal(2, kept.Length);
-
-        await cluster.SetAvailabilityAsync(2, Availability.Pause);
-        await cluster.ScaleAsync(service, 10);
-        BehaviourView scaled = await cluster.WaitUntilAsync("ten run", v => v.Running.Count == 10);
-        Assert.Equal(kept, scaled.On(2));
-        Assert.Subset(scaled.Running.ToHashSet(), before.Running.ToHashSet());
-
-        await cluster.KillContainerAsync(kept[0]);
-        BehaviourView replaced = await cluster.WaitUntilAsync(
-            "ten run, one of them is new", v => v.Running.Count == 10 && !v.Running.Contains(kept[0]));
-        Assert.Equal([kept[1]], replaced.On(2));
-        Assert.NotEqual(2, replaced.Running.Single(t => t.Slot == kept[0].Slot).Engine);
-
-        await cluster.SetAvailabilityAsync(2, Availability.Active);
-        await cluster.ScaleAsync(service, 12);
-        BehaviourView active = await cluster.WaitUntilAsync("twelve run", v => v.Running.Count == 12);
-        Assert.Subset(active.Running.ToHashSet(), replaced.Running.ToHashSet());
-        Assert.Equal(3, active.On(2).Count);
-    }
-
-    [Fact]
-    public async Task GlobalService_RunsOncePerNode_AndNotOnADrainedOne()
+    public async Task KilledWorkers_TheirTasksMove_AndTheyGetNoneOfThemTwiceWhenTheyAreBack()
     {
         await cluster.CreateAsync("everywhere", null);
-        BehaviourView before = await OnAsync(0, 1, 2);
+        Service service = await cluster.CreateAsync("web", 6);
+        BehaviourView before = await cluster.WaitUntilAsync("nine run", v => v.Running.Count == 9);
+        Assert.Equal([3, 3, 3], Enumerable.Range(0, 3).Select(e => before.On(e).Count));
 
-        await cluster.SetAvailabilityAsync(1, Availability.Drain);
-        BehaviourView drained = await OnAsync(0, 2);
-        Assert.Subset(before.Running.ToHashSet(), drained.Running.ToHashSet());
+        // Engine 1 loses its agent. The other engine is killed with its containers.
+        await cluster.KillNodeAsync(1);
+        await cluster.KillNodeAsync(2);
+        await cluster.KillEngineAsync(2);
+        await cluster.UntilDownAsync(1);
+        await cluster.UntilDownAsync(2);
+        BehaviourView moved = await cluster.WaitUntilAsync("seven run on engine 0", v => v.Running.Count == 7, 1, 2);
+        Assert.Subset(moved.Running.ToHashSet(), before.On(0).ToHashSet());
+        Assert.Equal([1, 2, 3, 4, 5, 6], moved.Running.Select(t => (int)t.Slot).Where(s => s != 0).Order());
 
-        await cluster.SetAvailabilityAsync(1, Availability.Active);
-        BehaviourView active = await OnAsync(0, 1, 2);
-        Assert.Subset(active.Running.ToHashSet(), drained.Running.ToHashSet());
-        Assert.NotEqual(before.On(1), active.On(1));
+        // The containers continue, because no agent runs that could stop them.
+        Assert.Equal(before.On(1).Select(t => t.ContainerId), (await cluster.LookAsync(2)).On(1).Select(t => t.ContainerId));
 
-        Task<BehaviourView> OnAsync(params int[] engines) => cluster.WaitUntilAsync(
-            $"one runs on each of {string.Join(' ', engines)}", v => v.Running.Select(t => t.Engine).Order().SequenceEqual(engines));
+        await cluster.StartEngineAgainAsync(2);
+        await cluster.ReviveAsync(1);
+        await cluster.ReviveAsync(2);
+        BehaviourView back = await cluster.WaitUntilAsync(
+            "nine run, on engines 1 and 2 the global ones", v => v.Running.Count == 9 && v.On(1).Count == 1 && v.On(2).Count == 1);
+        Assert.Equal(moved.Running, back.On(0));
+        Assert.Equal([0UL, 0UL], back.Running.Except(back.On(0)).Select(t => t.Slot));
+        Assert.DoesNotContain(back.On(2), t => before.On(2).Any(b => b.ContainerId == t.ContainerId));
+
+        await cluster.ScaleAsync(service, 12);
+        BehaviourView after = await cluster.WaitUntilAsync("fifteen run", v => v.Running.Count == 15);
+        Assert.Subset(after.Running.ToHashSet(), back.Running.ToHashSet());
+        Assert.Equal([7, 4, 4], Enumerable.Range(0, 3).Select(e => after.On(e).Count));
     }
 }

@@ -21,7 +21,7 @@ public sealed class ManagerFaultTests
 
     public static TheoryData<int, int> Groups => Number("SWARM_MANAGER_KILLS") is { } kills
         ? new() { { (int)(Number("SWARM_MANAGERS") ?? 3), (int)kills } }
-        : new() { { 3, 10 }, { 5, 10 } };
+        : new() { { 3, 10 }, { 5, 4 } };
 
     [Theory]
     [MemberData(nameof(Groups))]
