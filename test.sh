@@ -2,7 +2,7 @@
 # Builds everything and runs the tests. The last line is 'N passed, N failed, N skipped'. The exit code is 0 if no test failed.
 #
 #   ./test.sh           the tests that need no Docker Engine, no browser, no second kernel, no packages and no long-running cluster;
-#                       long simulations run a quarter of their seeds
+#                       long simulations run only some of their seeds
 #   ./test.sh --all     all projects, without the tests that install much software: machines with Ansible, Aspire, Arm releases, pictures of the dashboard
 #   ./test.sh NAME...   all tests of the projects that have a NAME in their name, for example Store or Install
 #   ./test.sh --list    only shows which projects run when
@@ -23,7 +23,7 @@ Docker+installed  3        no                                                   
 DashboardPage     3        no                                                        not:PictureTests
 Runtime           3        yes                                                       yes
 Networking        2        not:Overlays.*                                            yes
-Testing           2        yes                                                       yes
+Testing           2        not:PlantedBugTests                                       yes
 Hosting           1        yes                                                       yes
 Manager           1        yes                                                       yes
 Raft              1        yes                                                       yes'

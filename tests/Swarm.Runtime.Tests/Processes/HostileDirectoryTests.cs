@@ -10,7 +10,7 @@ namespace Swarm.Runtime.Process.Tests;
 /// <summary>A task replaces its directories with symbolic links while the agent works in them.</summary>
 public sealed class HostileDirectoryTests : IDisposable
 {
-    private const int Tries = 10_000;
+    private static readonly int Tries = TestSeeds.Of(10_000, few: 500);
 
     private readonly string _root = Directory.CreateTempSubdirectory("swarm-hostile-test-").FullName;
     private volatile bool _stop;
