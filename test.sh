@@ -21,12 +21,15 @@ Kernel            5        no                                                   
 Install           5        no                                                        not:AnsibleTests,ArmReleaseTests
 Docker+installed  3        no                                                        only:TaskOnEngineTests,NetworkedClusterTests,ImageLayersTests
 DashboardPage     3        no                                                        not:PictureTests
-Runtime           3        yes                                                       yes
+Hosting           2        yes                                                       yes
 Networking        2        not:Overlays.*                                            yes
+Runtime           2        yes                                                       yes
 Testing           2        not:PlantedBugTests                                       yes
-Hosting           1        yes                                                       yes
+Agent             1        yes                                                       yes
+Aspire            1        yes                                                       yes
 Manager           1        yes                                                       yes
-Raft              1        yes                                                       yes'
+Raft              1        yes                                                       yes
+Raft.Hosting      1        yes                                                       yes'
 
 # Tests start thousands of short processes, which spend most of their time compiling code. The first two settings make this cheaper. With the third
 # one, .NET optimises a method after 8,192 calls instead of 30. With the last one, idle threads sleep at once, and leave the processors to others.
