@@ -12,7 +12,6 @@ using Swarm.Agent.Tasks;
 using Swarm.Agent.Threading;
 using Swarm.Agent.Volumes;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Runtime;
@@ -102,7 +101,10 @@ public sealed class SwarmAgent : IAsyncDisposable
         _managers = managers;
         _observer = observer ?? new NoObserver();
         var executorMailboxes = new ExecutorMailboxes(options, mailboxes);
-        _dependencies = new NodeDependencies((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes!.GetPath(id));
+        _dependencies = new NodeDependencies((ITaskNetworks?)options.Networks ?? NoTaskNetworks.Instance, id => _volumes!.GetPath(id))
+        {
+            WhenVolumesAvailable = (task, token) => _volumes!.WaitAsync(task, token),
+        };
         Mailbox pluginMailbox = options.VolumePlugins is null ? _mailbox : mailboxes.Create($"volumes-{options.NodeId}");
         _volumes = new NodeVolumes(options, _mailbox, pluginMailbox, _logger, _stopping.Token)
         {
@@ -125,7 +127,6 @@ public sealed class SwarmAgent : IAsyncDisposable
         _tasks = new TaskSet(options, executors, _dependencies, _writer, _mailbox, executorMailboxes, _logger)
         {
             IsExecutorReady = (executor, task) => _executors.IsReady(executor) && (_networks.IsReady || !TaskManagerCore.HasNetworks(task)),
-            WhenVolumesAvailable = _volumes.WaitAsync,
             Ended = _volumes.Continue,
         };
         _reporter = new StatusReporter(options, _mailbox, _logger);
@@ -137,7 +138,7 @@ public sealed class SwarmAgent : IAsyncDisposable
             options,
             new ExecRunner(options, _tasks, connector, _logger, _stopping.Token),
             new UsageReporter(options, _tasks, _mailbox, _logger),
-            new ImageRunner(options, executors, connector, imagesMailbox, _logger, _stopping.Token),
+            new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
             _mailbox,
             _logger);
         var machine = new SessionMachine(options, managers, random);
@@ -372,19 +373,13 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         public Task<bool> FollowSubscriptionsAsync(SessionConnection connection) => agent._logs.FollowAsync(connection);
 
+        // A session that ends for another reason can be opened again.
         private static SwarmErrorCode CodeOf(StatusCode status) => status switch
         {
-            StatusCode.InvalidArgument => SwarmErrorCode.InvalidArgument,
-            StatusCode.NotFound => SwarmErrorCode.NotFound,
-            StatusCode.PermissionDenied => SwarmErrorCode.PermissionDenied,
-            StatusCode.Unauthenticated => SwarmErrorCode.Unauthenticated,
-            StatusCode.ResourceExhausted => SwarmErrorCode.ResourceExhausted,
-            StatusCode.FailedPrecondition => SwarmErrorCode.FailedPrecondition,
-            StatusCode.Unimplemented => SwarmErrorCode.Unimplemented,
-            StatusCode.DeadlineExceeded => SwarmErrorCode.DeadlineExceeded,
-            StatusCode.Aborted or StatusCode.OK => SwarmErrorCode.Aborted,
-            StatusCode.Internal => SwarmErrorCode.Internal,
-            _ => SwarmErrorCode.Unavailable,
+            StatusCode.OK => SwarmErrorCode.Aborted,
+            StatusCode.Cancelled or StatusCode.Unknown or StatusCode.AlreadyExists or StatusCode.OutOfRange or > StatusCode.Unauthenticated
+                or StatusCode.DataLoss => SwarmErrorCode.Unavailable,
+            _ => RpcErrors.ToErrorCode(status),
         };
     }
 }

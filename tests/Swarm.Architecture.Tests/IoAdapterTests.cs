@@ -15,17 +15,17 @@ public sealed partial class IoAdapterTests
     [
         "[artifacts/obj/**.cs]",
         "[src/Swarm.{Dashboard,EngineApi,Hosting,Raft.Hosting,Rpc,Runtime.Docker,ServiceDiscovery,Yarp}/**.cs]",
-        "[src/Swarm.{Agent/Networks,Manager/Raft,Runtime/Processes}/**.cs]",
+        "[src/Swarm.{Agent/Networks,Manager/Consensus/Transport,Runtime/Processes}/**.cs]",
     ];
 
     private static readonly string[] AdapterFiles =
     [
-        "src/Swarm.Core/SystemIdGenerator.cs",
-        "src/Swarm.Core/ThreadPoolMailbox.cs",
+        "src/Swarm.Core/Ids/SystemIdGenerator.cs",
+        "src/Swarm.Core/Mailboxes/ThreadPoolMailbox.cs",
         "src/Swarm.Networking/Namespaces/NetworkNamespace.cs",
-        "src/Swarm.Raft/Driver/RaftWorkQueue.cs",
+        "src/Swarm.Raft/Node/RaftWorkQueue.cs",
         "src/Swarm.Raft/Storage/Encryption/SystemRandomBytes.cs",
-        "src/Swarm.Rpc/Security/OperatingSystemCertificateIssuer.cs",
+        "src/Swarm.Rpc/Security/Issuers/OperatingSystemCertificateIssuer.cs",
         "src/Swarm.Runtime/Processes/Native/Spawner.cs",
     ];
 

@@ -10,18 +10,15 @@ namespace Swarm.Core;
 /// The checked item, without spaces: a name such as <c>web.front</c>, an IP address, an address with a port such as <c>10.0.1.2:80</c>, a
 /// port, or <c>networks</c> for the node.
 /// </param>
-public sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
+internal sealed record NetworkCheck(NetworkCheckKind Kind, string Target)
 {
     /// <summary>Parses the text of a check.</summary>
     /// <param name="text">The result of <see cref="ToString"/>, for example <c>name web.front</c>.</param>
     /// <returns>The check. Null if the text has another format.</returns>
-    public static NetworkCheck? TryParse(string text)
-    {
-        ArgumentNullException.ThrowIfNull(text);
-        return text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known
+    public static NetworkCheck? TryParse(string text) =>
+        text.Split(' ') is [var kind, { Length: > 0 } target] && ParseKind(kind) is { } known
             ? new NetworkCheck(known, target)
             : null;
-    }
 
     /// <summary>Creates the text of the check.</summary>
     /// <returns>The kind and the target, for example <c>name web.front</c>.</returns>

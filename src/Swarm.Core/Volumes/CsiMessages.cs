@@ -8,7 +8,7 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 namespace Swarm.Core;
 
 /// <summary>Converts messages of the cluster to messages of the Container Storage Interface (CSI), and back. Thread-safe.</summary>
-public static class CsiMessages
+internal static class CsiMessages
 {
     /// <summary>Converts an access mode.</summary>
     /// <param name="access">The access mode of the volume, or null.</param>
@@ -35,20 +35,12 @@ public static class CsiMessages
     /// <summary>Converts a topology.</summary>
     /// <param name="topology">The topology.</param>
     /// <returns>A new message.</returns>
-    public static Csi.Topology ToCsi(Topology topology)
-    {
-        ArgumentNullException.ThrowIfNull(topology);
-        return new Csi.Topology { Segments = { topology.Segments } };
-    }
+    public static Csi.Topology ToCsi(Topology topology) => new Csi.Topology { Segments = { topology.Segments } };
 
     /// <summary>Converts a topology of a plugin.</summary>
     /// <param name="topology">The topology.</param>
     /// <returns>A new message.</returns>
-    public static Topology FromCsi(Csi.Topology topology)
-    {
-        ArgumentNullException.ThrowIfNull(topology);
-        return new Topology { Segments = { topology.Segments } };
-    }
+    public static Topology FromCsi(Csi.Topology topology) => new Topology { Segments = { topology.Segments } };
 
     private static Mode ToMode(VolumeAccessMode access) => (access.Scope, access.Sharing) switch
     {

@@ -18,7 +18,7 @@ namespace Swarm.Manager;
 /// services, networks, secrets with their data, configs, volumes, extensions and resources. It also lists the nodes. It contains no keys,
 /// tokens, certificates or tasks. Backups can be created while the cluster runs, and restored into a new cluster. Thread-safe.
 /// </summary>
-public sealed class BackupService : Api.Ext.Backup.BackupBase
+internal sealed class BackupService : Api.Ext.Backup.BackupBase
 {
     /// <summary>The name of this feature in <c>Peer.Capabilities</c>.</summary>
     public const string Feature = "backup";
@@ -63,7 +63,6 @@ public sealed class BackupService : Api.Ext.Backup.BackupBase
     /// <inheritdoc/>
     public override async Task Save(SaveRequest request, IServerStreamWriter<BackupPart> responseStream, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         StoreView state = await _read(context.CancellationToken);
         using var check = new BackupCheck();
         await WriteAsync(new BackupPart { Head = BackupContent.CreateHeader(state, _time.GetUtcNow(), _program) });
@@ -87,8 +86,6 @@ public sealed class BackupService : Api.Ext.Backup.BackupBase
     /// <inheritdoc/>
     public override async Task<RestoreResponse> Restore(IAsyncStreamReader<RestoreRequest> requestStream, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(requestStream);
-        ArgumentNullException.ThrowIfNull(context);
         if (Interlocked.Exchange(ref _restoring, 1) != 0)
         {
             throw new SwarmException(SwarmErrorCode.FailedPrecondition, "another restore is in progress. Wait until it is complete");
@@ -135,4 +132,22 @@ public sealed class BackupService : Api.Ext.Backup.BackupBase
         ICallerIdentity caller = context.GetCaller();
         return caller.IsLocal ? "a caller on this machine" : $"node {caller.NodeId} at {caller.RemoteAddress}";
     }
+}
+
+/// <summary>
+/// Log messages of backups. Event ids and names are part of the public contract: you can add events, but do not change existing events.
+/// </summary>
+internal static partial class BackupLog
+{
+    [LoggerMessage(
+        EventId = 240,
+        Level = LogLevel.Information,
+        Message = "{Caller} created a backup of the state at log entry {Index}. "
+            + "It contains {Objects} objects, including the data of secrets, the settings of the cluster and the list of nodes")]
+    public static partial void Saved(ILogger logger, string caller, ulong index, ulong objects);
+
+    [LoggerMessage(
+        EventId = 241, Level = LogLevel.Warning, Message = "{Caller} restored a backup: "
+            + "{Restored} objects were created, {Present} objects already existed")]
+    public static partial void Restored(ILogger logger, string caller, ulong restored, ulong present);
 }

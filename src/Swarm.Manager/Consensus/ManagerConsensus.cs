@@ -17,7 +17,7 @@ namespace Swarm.Manager;
 /// The replicated log of a manager: its Raft node, the connections to other members, and the member table. Pass it to a
 /// <see cref="SwarmManager"/>, which starts it. Dispose it after that manager. Thread-safe.
 /// </summary>
-public sealed class ManagerConsensus : ClusterLog
+internal sealed class ManagerConsensus : ClusterLog
 {
     private readonly Mailbox _mailbox;
     private readonly ILogger _logger;
@@ -75,7 +75,7 @@ public sealed class ManagerConsensus : ClusterLog
         workQueues ??= RaftWorkQueues.OfThreads(node.Core.Id);
         _storage = new RaftDiskStorage(disk.Log, workQueues.Snapshots, workQueues.Writing);
         Transport = new RaftTransport(
-            Members, connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), options.Transport, loggers.CreateLogger<RaftTransport>());
+            Members, connector, mailboxes.Create("raft-peers"), mailboxes.Create("raft-snapshots"), loggers.CreateLogger<RaftTransport>());
         Proposer = new RaftProposer(Members, random.NextUInt64(), loggers.CreateLogger<RaftProposer>());
         Node = new RaftNode(node, disk.Initial, _storage, Proposer, Transport, Proposer, workQueues, _mailbox.Time);
         Transport.Attach(Node);

@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// processes committed changes. If a disk operation fails, it logs the error and tries again after the next change of the store. Runs in
 /// its mailbox.
 /// </summary>
-public sealed class UnlockKeyWatch : IAsyncDisposable
+internal sealed class UnlockKeyWatch : IAsyncDisposable
 {
     private readonly ChangeFeed _feed;
     private readonly ManagerKeys _keys;
@@ -120,4 +120,17 @@ public sealed class UnlockKeyWatch : IAsyncDisposable
             KeysLog.UnlockKeyNotApplied(_logger, _keys.Path, e.Message, e);
         }
     }
+}
+
+/// <summary>
+/// Log messages of the manager keys. Event ids and names are part of the public contract: you can add events, but do not change existing
+/// events.
+/// </summary>
+internal static partial class KeysLog
+{
+    [LoggerMessage(
+        EventId = 208,
+        Level = LogLevel.Error,
+        Message = "The unlock key of the cluster could not be written to {File}: {Reason}. The next change of the cluster tries again")]
+    public static partial void UnlockKeyNotApplied(ILogger logger, string file, string reason, Exception cause);
 }

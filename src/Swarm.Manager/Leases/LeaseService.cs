@@ -24,7 +24,7 @@ namespace Swarm.Manager;
 /// <para>This depends on clocks that run at nearly the same speed, not on their times. A cluster that stores its state only in memory loses
 /// the holders when its manager stops. The growing number of the term protects data in these cases, too.</para>
 /// </remarks>
-public sealed class LeaseService : Api.Ext.Leases.LeasesBase
+internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
 {
     private readonly StoreWriter _writer;
     private readonly Mailbox _mailbox;
@@ -53,8 +53,6 @@ public sealed class LeaseService : Api.Ext.Leases.LeasesBase
     /// <inheritdoc/>
     public override Task<RenewResponse> Renew(RenewRequest request, ServerCallContext context)
     {
-        ArgumentNullException.ThrowIfNull(request);
-        ArgumentNullException.ThrowIfNull(context);
         Validate(request);
         var caller = new LeaseHolder(context.GetCaller().NodeId, request.HolderId);
         return _mailbox.RunAsync(() => RenewAsync(request, caller, context.CancellationToken));

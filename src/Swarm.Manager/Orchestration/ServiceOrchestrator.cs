@@ -2,8 +2,8 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Slots;
-using Swarm.Orchestration.Starts;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
@@ -30,12 +30,12 @@ public abstract class ServiceOrchestrator : IController
 
     private readonly SortedDictionary<string, ServiceEntry> _services = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _work = new();
-    private readonly DueQueue<SlotAddress> _due = new();
+    private readonly TimerQueue<SlotAddress> _due = new();
 
     // The services with tasks that wait until another service is ready.
     private readonly SortedSet<string> _held = new(StringComparer.Ordinal);
     private readonly ReplacementFit _fit;
-    private readonly Func<IStoreReader, string, SlotKey, SlotTasks> _readSlot;
+    private readonly UpdateSupervisor _updates;
     private DateTimeOffset? _timer;
     private int _checks;
 
@@ -44,7 +44,7 @@ public abstract class ServiceOrchestrator : IController
         Options = options ?? new OrchestrationOptions();
         Options.Validate();
         _fit = new ReplacementFit(Options.Placement);
-        _readSlot = ReadSlot;
+        _updates = new UpdateSupervisor(Options, _fit, ReadSlot);
     }
 
     /// <inheritdoc/>
@@ -53,16 +53,11 @@ public abstract class ServiceOrchestrator : IController
     private protected OrchestrationOptions Options { get; }
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        context.ForEach<Service>(EnqueueChange);
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<Service>(EnqueueChange);
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         _fit.OnChanged(change);
         EnqueueHeld(change);
         switch (change.Subject)
@@ -86,9 +81,8 @@ public abstract class ServiceOrchestrator : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         _fit.Trim(context.Now);
-        while (_due.TryTake(context.Now, out SlotAddress address))
+        while (_due.TryTakeDue(context.Now, out SlotAddress address))
         {
             Enqueue(address.ServiceId, address.Key);
         }
@@ -126,7 +120,7 @@ public abstract class ServiceOrchestrator : IController
     private protected abstract IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key);
 
     /// <summary>Decides the next change of a slot.</summary>
-    private protected abstract SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now);
+    private protected abstract SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now);
 
     /// <summary>Whether an update may replace the task of a slot now.</summary>
     private protected virtual bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) => true;
@@ -240,8 +234,7 @@ public abstract class ServiceOrchestrator : IController
                 return true;
             }
 
-            Action<IStoreTransaction>? next = UpdateSupervisor.Next(
-                entry, _readSlot, _fit, context.Head, context.Now, out DateTimeOffset? due);
+            (Action<IStoreTransaction>? next, DateTimeOffset? due) = _updates.Next(entry, context.Head, context.Now);
             _due.Set(new SlotAddress(entry.Service.Id, default), due);
             if (next is null)
             {
@@ -318,7 +311,7 @@ public abstract class ServiceOrchestrator : IController
     private bool TryReconcileSlot(IControllerContext context, ServiceEntry entry, SlotKey key)
     {
         SlotTasks slot = ReadSlot(context.Head, entry.Service.Id, key);
-        SlotStep step = Plan(entry, key, slot, context.Head, context.Now);
+        SlotDecision step = Plan(entry, key, slot, context.Head, context.Now);
         if (step.Write is not null)
         {
             try
@@ -346,7 +339,7 @@ public abstract class ServiceOrchestrator : IController
         }
 
         ApiTask? main = MayUpdate(entry, key, context.Head) ? step.Main : null;
-        DateTimeOffset? due = UpdateSupervisor.CheckSlot(entry, key, slot, main, context.Head, context.Now, Options);
+        DateTimeOffset? due = _updates.CheckSlot(entry, key, slot, main, context.Head, context.Now);
         entry.Set(key, step.Info, slot.All.Length > 0);
         _due.Set(new SlotAddress(entry.Service.Id, key), due is null || step.Due < due ? step.Due ?? due : due);
         entry.SlotsToCheck.Remove(key);

@@ -29,13 +29,13 @@ internal sealed class MemberStart
     /// <param name="joins">True if this member waits for an invitation of an existing group.</param>
     /// <param name="record">The record in the directory; null if the directory is empty.</param>
     /// <param name="random">Makes random numbers.</param>
-    internal MemberStart(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, MemberRecord? record, Func<ulong> random)
+    internal MemberStart(ulong id, IReadOnlyDictionary<ulong, string> configured, bool joins, DirectoryRecord? record, Func<ulong> random)
     {
         (_id, _joins, _random) = (id, joins, random);
         _configured = new SortedDictionary<ulong, string>(configured.ToDictionary());
         _address = _configured.GetValueOrDefault(id, "");
         _configured[id] = _address;
-        Record = record ?? new MemberRecord(NextNumber());
+        Record = record ?? new DirectoryRecord(NextNumber());
         if (_address.Length == 0)
         {
             StartAlone();
@@ -43,7 +43,7 @@ internal sealed class MemberStart
     }
 
     /// <summary>Gets the identity of the directory. Write it when <see cref="Version"/> changes.</summary>
-    internal MemberRecord Record { get; private set; }
+    internal DirectoryRecord Record { get; private set; }
 
     /// <summary>Gets the number of changes of <see cref="Record"/>.</summary>
     internal int Version { get; private set; }
@@ -129,48 +129,9 @@ internal sealed class MemberStart
     /// <summary>Returns whether a member received this id because it had lost its directory.</summary>
     internal static bool IsReplacement(ulong id) => id >= MinNumber;
 
-    /// <summary>Returns the next change with which a leader replaces a member that lost its directory.</summary>
-    /// <param name="status">The status of the leader.</param>
-    /// <param name="id">The id of the new member.</param>
-    /// <param name="lost">The memberships that it replaces.</param>
-    /// <param name="maxMissing">The number of entries that a voter may miss.</param>
-    /// <param name="address">The data of the program about the new member.</param>
-    /// <returns>The change; null if there is nothing to do now.</returns>
-    internal static ConfChangeV2? Replace(RaftStatus status, ulong id, IEnumerable<ulong> lost, ulong maxMissing, ReadOnlyMemory<byte> address)
-    {
-        if (status.SoftState.Role != RaftRole.Leader || status.Configuration.IsJoint)
-        {
-            return null;
-        }
-
-        ConfChangeSingle[] removals = [.. lost.Select(static old => new ConfChangeSingle(ConfChangeType.RemoveNode, old))];
-        if (status.Members.Any(m => m.RecentActive && removals.Any(r => r.NodeId == m.Id)))
-        {
-            // The old process ended a moment ago, or a second program was started with the id of a healthy member.
-            return null;
-        }
-
-        if (status.Configuration.IsVoter(id))
-        {
-            // An operator added the member, but did not remove the old one.
-            return removals.Length == 0 ? null : new ConfChangeV2(removals);
-        }
-
-        // First it receives the state without a vote. Otherwise the group could wait for it.
-        MemberStatus member = status.Members.FirstOrDefault(m => m.Id == id);
-        if (member.Id == 0)
-        {
-            return new ConfChangeV2([new ConfChangeSingle(ConfChangeType.AddLearnerNode, id)], context: address);
-        }
-
-        // One change for all, so that the group never has more members that cannot respond.
-        return member.Match == 0 || member.Match + maxMissing < status.HardState.Commit ? null : new ConfChangeV2(
-            [.. removals, new ConfChangeSingle(ConfChangeType.AddNode, id)], context: address);
-    }
-
     private void Follow(MemberReport member)
     {
-        MemberRecord other = member.Record;
+        DirectoryRecord other = member.Record;
         if (other.IsFirst(_id, Record.Directory))
         {
             // This member accepted the list, but did not see the start.
@@ -198,7 +159,7 @@ internal sealed class MemberStart
         bool isAccepted = true;
         foreach ((ulong id, string address) in _configured)
         {
-            MemberRecord? record = id == _id ? Record : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record : null;
+            DirectoryRecord? record = id == _id ? Record : _reports.TryGetValue(address, out MemberReport? r) && r.ConfiguredId == id ? r.Record : null;
             if (record is null)
             {
                 return;
@@ -218,7 +179,7 @@ internal sealed class MemberStart
         }
     }
 
-    private void Accept(MemberRecord proposed)
+    private void Accept(DirectoryRecord proposed)
     {
         if (proposed.IsFirst(_id, Record.Directory))
         {
@@ -226,7 +187,7 @@ internal sealed class MemberStart
         }
     }
 
-    private void Change(MemberRecord record) => (Record, Version) = (record, Version + 1);
+    private void Change(DirectoryRecord record) => (Record, Version) = (record, Version + 1);
 
     // Numbers with 52 bits have no collisions in practice, differ from all configured ids, and are exact in JSON.
     private ulong NextNumber() => (_random() >> 13) | MinNumber;

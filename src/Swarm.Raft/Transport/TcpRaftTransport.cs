@@ -16,13 +16,18 @@ namespace Swarm.Raft;
 /// </remarks>
 public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
 {
+    /// <summary>The delay after a failed connection, before the next attempt.</summary>
+    internal static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
+
+    private const int MaxConnections = 256;
+    private const int MaxRequests = 32;
     private readonly Func<RaftAddresses> _addresses;
     private readonly Lock _gate = new();
-    private readonly Dictionary<(ulong Id, bool Entries), PeerLink> _links = [];
+    private readonly Dictionary<(ulong Id, bool Entries), TcpPeerLink> _links = [];
     private readonly Dictionary<ulong, string> _reported = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly SemaphoreSlim _requests;
+    private readonly SemaphoreSlim _requests = new(MaxRequests);
     private RaftNode? _node;
     private int _running = 1;
     private bool _disposed;
@@ -36,7 +41,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         ArgumentNullException.ThrowIfNull(options);
         ArgumentNullException.ThrowIfNull(addresses);
         options.Validate();
-        (Options, _addresses, _requests) = (options, addresses, new SemaphoreSlim(options.MaxRequests));
+        (Options, _addresses) = (options, addresses);
     }
 
     internal TcpRaftTransportOptions Options { get; private set; }
@@ -84,7 +89,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         {
             foreach ((ulong Id, bool Entries) key in _links.Keys.Where(k => addresses.IsRemoved(k.Id)).ToArray())
             {
-                _links.Remove(key, out PeerLink? link);
+                _links.Remove(key, out TcpPeerLink? link);
                 _reported.Remove(key.Id);
 
                 // The removed member may still need the waiting messages: they contain its own removal.
@@ -140,7 +145,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
     /// <summary>Opens a connection to a member.</summary>
     /// <exception cref="IOException">The member cannot be reached, or rejected the connection. The message contains its
     /// address.</exception>
-    internal async Task<PeerConnection> OpenAsync(ulong id, ConnectionKind kind, CancellationToken stop)
+    internal async Task<TcpPeerConnection> OpenAsync(ulong id, ConnectionKind kind, CancellationToken stop)
     {
         string address = FindAddress(id) ?? throw new IOException($"the address of member {id} is unknown");
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
@@ -148,7 +153,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         try
         {
             var hello = new Hello(kind, Options.Group, Options.History, Options.Id, id, Options.AdvertisedAddress ?? "");
-            return await PeerConnection.OpenAsync(Options, address, hello, limit.Token);
+            return await TcpPeerConnection.OpenAsync(Options, address, hello, limit.Token);
         }
         catch (Exception e) when (IsConnectionError(e) && !stop.IsCancellationRequested)
         {
@@ -162,14 +167,14 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
         error is IOException or SocketException or OperationCanceledException or AuthenticationException or FormatException
             or ObjectDisposedException;
 
-    private PeerLink? GetLink(ulong id, bool entries)
+    private TcpPeerLink? GetLink(ulong id, bool entries)
     {
         if (FindAddress(id) is null)
         {
             return null;
         }
 
-        PeerLink? link;
+        TcpPeerLink? link;
         lock (_gate)
         {
             if (_disposed)
@@ -182,7 +187,7 @@ public sealed partial class TcpRaftTransport : IRaftTransport, IAsyncDisposable
                 return link;
             }
 
-            link = new PeerLink(this, id);
+            link = new TcpPeerLink(this, id);
             _links.Add((id, entries), link);
         }
 

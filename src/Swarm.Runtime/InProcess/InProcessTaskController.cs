@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
-using Swarm.Api.Objects;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
@@ -130,7 +129,7 @@ internal sealed class InProcessTaskController(
     {
         if (_closed)
         {
-            throw new TaskControllerException(TaskControllerErrorKind.Closed, $"the controller of task {_task.Id} is closed");
+            throw TaskControllerException.Closed(_task.Id);
         }
     }
 }

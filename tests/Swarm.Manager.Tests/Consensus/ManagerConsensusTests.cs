@@ -101,7 +101,7 @@ public sealed class ManagerConsensusTests
     [Theory]
     [InlineData(RaftPeerKind.Native)]
     [InlineData(RaftPeerKind.SwarmKit)]
-    public async Task Election_NoLeaderResponds_StartsWithEachKindOfMember(RaftPeerKind other)
+    internal async Task Election_NoLeaderResponds_StartsWithEachKindOfMember(RaftPeerKind other)
     {
         var manager = new ManagerOnDisk(new SimulatedDisk(5));
         BeginThreeVoters(manager);
@@ -149,7 +149,7 @@ public sealed class ManagerConsensusTests
         var credentials = new NodeCredentialsSource(
             ca.IssueCredentials(member.NodeId, NodeRole.Manager, ClusterId, TimeSpan.FromDays(90), loop.Now));
         running.Network.AddHost(member.NodeId, mailbox).Listen(
-            member.Addr, [Api.Ext.Peer.BindService(new PeerService("1", [RaftTransportOptions.LinkFeature]))], credentials, mailbox);
+            member.Addr, [Api.Ext.Peer.BindService(new PeerService("1", [RaftTransport.LinkFeature]))], credentials, mailbox);
     }
 
     private static Running Start(ManagerOnDisk manager, TimeSpan timeout)

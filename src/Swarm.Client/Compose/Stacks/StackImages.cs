@@ -32,9 +32,10 @@ internal sealed class StackImages(StackDeployOptions options)
             return false;
         }
 
-        ImageName desired = ImageName.Parse(image);
-        ImageName actual = ImageName.Parse(current);
-        return desired == (desired.Digest.Length > 0 ? actual : actual with { Digest = "" });
+        ImageReference desired = ImageReference.Parse(image);
+        ImageReference actual = ImageReference.Parse(current);
+        return (desired.Registry, desired.Repository, desired.TagOrDefault) == (actual.Registry, actual.Repository, actual.TagOrDefault)
+            && (desired.Digest is null || desired.Digest == actual.Digest);
     }
 
     /// <summary>Prepares the image of a service.</summary>
@@ -55,7 +56,7 @@ internal sealed class StackImages(StackDeployOptions options)
             options.WithRegistryCredentials ? await DockerCredentials.FindAsync(image, cancellationToken: cancellationToken) : null;
         if (credentials is not null)
         {
-            spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = credentials.Encode() };
+            new ServiceBuilder(spec).Container(container => container.Registry(credentials));
         }
 
         if (options.Images is { } resolver && (options.ResolveUnchangedImages || !IsDeployed(image, stored)))

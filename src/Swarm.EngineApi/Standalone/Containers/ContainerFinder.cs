@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;
 
@@ -9,13 +8,13 @@ namespace Swarm.EngineApi.Standalone.Containers;
 internal static class ContainerFinder
 {
     /// <summary>Finds a container on an engine that responds.</summary>
+    /// <param name="cluster">The engines.</param>
     /// <param name="request">The request.</param>
     /// <param name="reference">The id or the name, for example <c>web</c> or <c>node-1/web</c>.</param>
     /// <exception cref="EngineApiException">There is no such container, there are several, or its engine is gone.</exception>
     public static async Task<(FoundContainer Container, EngineMember Member)> FindContainerAsync(
-        this EngineRequest request, string reference)
+        this StandaloneCluster cluster, EngineRequest request, string reference)
     {
-        StandaloneCluster cluster = request.Cluster();
         IReadOnlyList<FoundContainer> found = cluster.Use(state => state.Find(reference));
         if (found.Count == 0)
         {
@@ -26,7 +25,7 @@ internal static class ContainerFinder
         FoundContainer container = found switch
         {
             [var one] => one,
-            [] => throw new EngineApiException(StatusCodes.Status404NotFound, $"No such container: {reference}"),
+            [] => throw EngineApiException.NotFound($"No such container: {reference}"),
             _ => throw EngineApiException.BadRequest(
                 $"container {reference} is ambiguous ({found.Count} matches found): "
                     + $"use {string.Join(" or ", found.Select(static c => c.FullName))}"),
@@ -39,9 +38,8 @@ internal static class ContainerFinder
     /// <summary>Reserves a name for a new or renamed container.</summary>
     /// <returns>Ends the reservation.</returns>
     /// <exception cref="EngineApiException">Another container has the name.</exception>
-    public static async Task<NameReservation> ReserveNameAsync(this EngineRequest request, string name)
+    public static async Task<NameReservation> ReserveNameAsync(this StandaloneCluster cluster, string name, CancellationToken cancellationToken)
     {
-        StandaloneCluster cluster = request.Cluster();
         while (true)
         {
             FoundContainer? owner = null;
@@ -52,14 +50,13 @@ internal static class ContainerFinder
 
             // The event about its removal or its new name can be late.
             if (owner is { IsReady: true }
-                && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, request.Aborted))?.Name != name)
+                && (await cluster.GetMember(owner.Address).RefreshAsync(owner.Container.Id, cancellationToken))?.Name != name)
             {
                 continue;
             }
 
             string user = owner is null ? "another request" : $"container \"{owner.Container.Id}\" on {owner.Engine.Name}";
-            throw new EngineApiException(
-                StatusCodes.Status409Conflict,
+            throw EngineApiException.Conflict(
                 $"Conflict. The container name \"/{name}\" is already in use by {user}. "
                     + "You have to remove (or rename) that container to be able to reuse that name.");
         }
@@ -75,4 +72,24 @@ internal static class ContainerFinder
                 .Select(member => member.TryRefreshAsync(name, cancellationToken)));
         }
     }
+}
+
+/// <summary>A container and its engine.</summary>
+/// <param name="Address">The address of the engine.</param>
+/// <param name="Engine">The engine.</param>
+/// <param name="IsReady">False if the engine is gone. Then the container can be in another state than its record says.</param>
+/// <param name="Container">The container.</param>
+internal sealed record FoundContainer(string Address, EngineDetails Engine, bool IsReady, ContainerRecord Container)
+{
+    /// <summary>Gets the name in the cluster, for example <c>node-1/web</c>.</summary>
+    public string FullName => $"{Engine.Name}/{Container.Name}";
+}
+
+/// <summary>Reserves the name of a container until the container exists. Then no other request can use the name.</summary>
+/// <param name="cluster">The engines.</param>
+/// <param name="name">The name. Empty if the engine selects it.</param>
+internal sealed class NameReservation(StandaloneCluster cluster, string name) : IDisposable
+{
+    /// <inheritdoc/>
+    public void Dispose() => cluster.Change(state => state.ReleaseName(name));
 }

@@ -155,14 +155,14 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
     /// <summary>Checks whether a node must not get tasks before it has the network keys.</summary>
     public bool NeedsPortForTasks(string nodeId) =>
-        _byNode.GetValueOrDefault(nodeId) is { IsWaitingForPort: true, NeedsKeysForTasks: true };
+        _byNode.GetValueOrDefault(nodeId) is { PortWait: PortWait.KeysAndTasks };
 
     /// <summary>Sends the network keys to a node that had to wait for them.</summary>
     public void EndPortWait(string nodeId, IStoreReader view)
     {
         if (_byNode.TryGetValue(nodeId, out NodeSession? session))
         {
-            session.IsWaitingForPort = false;
+            session.PortWait = PortWait.None;
             Refresh(session, view);
         }
     }
@@ -264,11 +264,67 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             RootCA = _cluster?.RootCa?.CaCert ?? ByteString.Empty,
         };
         message.Managers.AddRange(_managers);
-        if (_cluster is not null && !session.IsWaitingForPort)
+        if (_cluster is not null && session.PortWait == PortWait.None)
         {
             message.NetworkBootstrapKeys.AddRange(_cluster.NetworkBootstrapKeys);
         }
 
-        outputs.Add(new DispatcherOutput.SendSession(session.Stream, message));
+        outputs.Send(session.Stream, message);
     }
+}
+
+/// <summary>The session of one node. A node keeps this object during a leadership term, also while it has no session.</summary>
+internal sealed class NodeSession(string nodeId)
+{
+    /// <summary>The id of the node.</summary>
+    public string NodeId => nodeId;
+
+    /// <summary>The id of the session. Empty if the node has none.</summary>
+    public string Id { get; set; } = "";
+
+    /// <summary>
+    /// True if the node may still have a session of the previous leader. The node can then continue this session, although this manager
+    /// does not know its id.
+    /// </summary>
+    public bool CanResume { get; set; }
+
+    /// <summary>True if the node announced its shutdown in this session.</summary>
+    public bool IsLeaving { get; set; }
+
+    /// <summary>True from the announcement that the node restarts until it connects again.</summary>
+    public bool IsRestarting { get; set; }
+
+    /// <summary>The data that the node must not get yet. See <see cref="GossipPortWaits"/>.</summary>
+    public PortWait PortWait { get; set; }
+
+    /// <summary>Announcements of a shutdown or restart that wait until the new status is written.</summary>
+    public List<long> Announcements { get; } = [];
+
+    /// <summary>The times of the latest registrations, oldest first. Limited by <see cref="DispatcherOptions.MaxRegistrations"/>.</summary>
+    public Queue<DateTimeOffset> Registrations { get; } = [];
+
+    /// <summary>The number of the open stream. 0 if there is none.</summary>
+    public long Stream { get; set; }
+
+    /// <summary>True if the stream of the session is open.</summary>
+    public bool IsConnected => Stream != 0;
+
+    /// <summary>True while a message is being written to the stream.</summary>
+    public bool Busy { get; set; }
+
+    /// <summary>True if the content of the last message has changed.</summary>
+    public bool Stale { get; set; }
+}
+
+/// <summary>The data that a node gets only after the managers have opened or closed the gossip port.</summary>
+internal enum PortWait
+{
+    /// <summary>The node does not wait.</summary>
+    None,
+
+    /// <summary>The network keys.</summary>
+    Keys,
+
+    /// <summary>Also the tasks. A Docker Engine never informs the others about containers that it started before it had the keys.</summary>
+    KeysAndTasks,
 }

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Jobs;
-using Swarm.Orchestration.Restarts;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
@@ -17,7 +16,7 @@ namespace Swarm.Orchestration;
 /// node returns, unless it has completed. A new run stops the tasks of the previous run first.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
-public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
+internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
     /// <inheritdoc/>
     public override string Name => "global-job";
@@ -37,7 +36,7 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head) => EnqueueAll(new SlotKey(0, nodeId));
 
-    private protected override SlotStep Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
+    private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
         Service job = entry.Service;
         if (head.Get<Node>(key.NodeId) is not { } node)
@@ -46,13 +45,13 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
             return End(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
-        if (NodeRules.IsInvalid(node) || !NodeFit.Allows(job.Spec?.Task, node))
+        if (NodeDrain.MustBeEmpty(node) || !NodeFit.Allows(job.Spec?.Task, node))
         {
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }
 
         bool open = NodeRules.AcceptsTasks(node) && NodeFit.Matches(job.Spec?.Task, node);
-        SlotStep step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, now, Options);
+        SlotDecision step = JobSlotPlanner.Plan(job, key, slot, mayReplace: open, head, now, Options);
         if (step.Info.State != SlotState.Empty || step.Write is not null || !open || !JobRuns.HasStarted(job))
         {
             return step;
@@ -66,6 +65,6 @@ public sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) 
         return step with { Write = tx => tx.CreateTask(job.Id, key, desired) };
     }
 
-    private static SlotStep End(ApiTask? task, TaskState desired) =>
-        task is null ? SlotStep.Nothing : SlotStep.Nothing with { Write = SlotPlanner.Write(task, desired) };
+    private static SlotDecision End(ApiTask? task, TaskState desired) =>
+        task is null ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = SlotPlanner.Write(task, desired) };
 }

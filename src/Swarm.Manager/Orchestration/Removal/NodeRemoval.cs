@@ -13,7 +13,7 @@ namespace Swarm.Orchestration;
 /// Each task has its own transaction, because the tasks of a node may not fit into one log entry. If the leader changes in between, the
 /// next leader continues. Not thread-safe.
 /// </remarks>
-public sealed class NodeRemoval : IController
+internal sealed class NodeRemoval : IController
 {
     /// <summary>The status message of an orphaned task.</summary>
     public const string OrphanedMessage = "Task belonged to a node that has been deleted";
@@ -24,16 +24,11 @@ public sealed class NodeRemoval : IController
     public string Name => "node-removal";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        ArgumentNullException.ThrowIfNull(head);
         if (change is { Action: ChangeAction.Remove, Old: Node node })
         {
             foreach (ApiTask task in head.TasksByNode(node.Id))
@@ -48,21 +43,10 @@ public sealed class NodeRemoval : IController
     }
 
     /// <inheritdoc/>
-    public bool Reconcile(IControllerContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        while (_work.TryPeek(out string? id))
-        {
-            if (context.Head.Get<ApiTask>(id) is { } task && IsLost(task, context.Head) && !context.TryUpdateOrSkip(task, tx => Orphan(tx, task)))
-            {
-                return true;
-            }
+    public bool Reconcile(IControllerContext context) => !_work.TryProcessAll(context, TryOrphan);
 
-            _work.TryTake(out _);
-        }
-
-        return false;
-    }
+    private static bool TryOrphan(IControllerContext context, string id) =>
+        context.Head.Get<ApiTask>(id) is not { } task || !IsLost(task, context.Head) || context.TryUpdateOrSkip(task, tx => Orphan(tx, task));
 
     private static void Orphan(IStoreTransaction tx, ApiTask task) => tx.Update(task.WithStatus(new Api.Objects.TaskStatus
     {

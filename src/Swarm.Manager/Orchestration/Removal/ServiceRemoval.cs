@@ -19,11 +19,7 @@ public sealed class ServiceRemoval : IController
     public string Name => "service-removal";
 
     /// <inheritdoc/>
-    public void Initialize(IControllerInitContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
-    }
+    public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
 
     /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -41,7 +37,6 @@ public sealed class ServiceRemoval : IController
     /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
-        ArgumentNullException.ThrowIfNull(context);
         while (true)
         {
             while (_tasks.TryPeek(out string? id))

@@ -136,14 +136,14 @@ internal sealed class ReplacementFit(PlacementOptions options)
     {
         IEnumerable<Network?> networks = ServicePlanner.GetNetworks(service.Spec?.Task, service.Spec)
             .Select(n => head.Get<Network>(n.Target) ?? head.GetByName<Network>(n.Target));
-        return networks.Append(NetworkUse.NeedsIngress(service.Spec?.Endpoint) ? NetworkUse.FindIngress(head) : null)
+        return networks.Append(NetworkUsers.NeedsIngress(service.Spec?.Endpoint) ? NetworkUsers.FindIngress(head) : null)
             .OfType<Network>()
             .Select(static n => new NetworkAttachment { Network = n });
     }
 
     // After a change of leader, nodes are not READY until they have reported to the new leader. An update must not fail because of that.
     private static Node Expected(Node node) =>
-        NodeRules.IsInvalid(node) ? node : node.WithStatus((node.Status ?? new NodeStatus()).WithState(NodeStatus.Types.State.Ready));
+        NodeDrain.MustBeEmpty(node) ? node : node.WithStatus((node.Status ?? new NodeStatus()).WithState(NodeStatus.Types.State.Ready));
 
     private PlacementFailure? CheckAllNodes(Service service, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {

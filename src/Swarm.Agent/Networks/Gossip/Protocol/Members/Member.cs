@@ -2,10 +2,10 @@
 namespace Swarm.Networking.Gossip;
 
 /// <summary>Another member, with the opinion of the group and this member's own experience. Not thread-safe.</summary>
-internal sealed class Member(MemberRecord record)
+internal sealed class Member(MemberAnnouncement record)
 {
     /// <summary>Gets or sets what the group says about the member.</summary>
-    public MemberRecord Record { get; set; } = record;
+    public MemberAnnouncement Record { get; set; } = record;
 
     public string Name => Record.Name;
 
@@ -25,4 +25,19 @@ internal sealed class Member(MemberRecord record)
 
     /// <summary>Whether the entries of the member are visible. This depends only on our own probes, and on whether it has left.</summary>
     public bool IsReachable => LostAt is null && State != MemberState.Left;
+}
+
+/// <summary>The state of a member in the opinion of the group. The numbers are part of the protocol.</summary>
+internal enum MemberState
+{
+    Alive = 0,
+
+    /// <summary>Another member did not reach it.</summary>
+    Suspect = 1,
+
+    /// <summary>Another member declared it dead. It can disagree with a higher incarnation.</summary>
+    Dead = 2,
+
+    /// <summary>It said that it leaves.</summary>
+    Left = 3,
 }

@@ -1,0 +1,169 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl image …</c>.</summary>
+internal static class ImageCommands
+{
+    private const string StandardInput = "-";
+
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) =>
+        Cli.CreateGroup("image", "Images on nodes, without a registry", List(cli), Load(cli), Remove(cli));
+
+    private static Option<string[]> Nodes() => Flag.List("--node", "Only these nodes (default: all nodes that run containers)", "node");
+
+    private static Command Load(Cli cli)
+    {
+        Argument<string[]> files = new("file")
+        {
+            Description = "Archives of 'docker save' (default: standard input)", Arity = ArgumentArity.ZeroOrMore,
+        };
+        Option<string[]> only = Nodes();
+        return cli.CreateCommand("load", "Copy images from archives to nodes", [files, only], async run =>
+        {
+            string[] paths = run.Result.GetValue(files) is { Length: > 0 } named ? named : [StandardInput];
+            StandardStreams? streams = paths.Contains(StandardInput) ? run.Cli.OpenStreams() : null;
+            Cli.Require(
+                streams is not { HasTerminal: true }, "name the file of an archive, or use: docker save IMAGE | swarmctl image load");
+            foreach (string path in paths.Where(static p => p != StandardInput))
+            {
+                // Finds a wrong file before the nodes receive anything.
+                await ImageArchive.ReadNamesAsync(path, run.Cancellation);
+            }
+
+            NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
+            foreach (string path in paths)
+            {
+                using var progress = new SentBytes(run.Cli);
+                IReadOnlyList<NodeImagesResult> loaded = await nodes.ReadAsync(path == StandardInput
+                    ? run.Client.Images.LoadAsync(streams!.Input, nodes.Ids, progress, run.Cancellation)
+                    : run.Client.Images.LoadFileAsync(path, nodes.Ids, progress, run.Cancellation));
+                if (loaded.Count > 0)
+                {
+                    string names = string.Join(", ", loaded[0].Images.SelectMany(static i => i.Names.DefaultIfEmpty(i.Id)));
+                    await run.Output.WriteLineAsync($"Loaded {names} on {Human.Count(loaded.Count, "node")}.");
+                }
+            }
+
+            nodes.ThrowIfFailed();
+        });
+    }
+
+    private static Command List(Cli cli)
+    {
+        Argument<string?> name = new("image name")
+        {
+            Description = "Only images with this name. Without a tag: with each tag", Arity = ArgumentArity.ZeroOrOne,
+        };
+        Option<string[]> only = Nodes();
+        var flags = new ListFlags();
+        return cli.CreateCommand("ls", "List the images of nodes", [name, only, .. flags.Symbols], async run =>
+        {
+            NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
+            IReadOnlyList<NodeImagesResult> found = await nodes.ReadAsync(
+                run.Client.Images.ListAsync(run.Result.GetValue(name), nodes.Ids, run.Cancellation));
+            if (!run.Get(flags.Quiet) && run.Get(flags.Format.Option) is { IsJson: true })
+            {
+                Json.Write(run.Output, found);
+                return;
+            }
+
+            Print(run, flags, found);
+        });
+    }
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string[]> names = new("image name") { Description = "Names or IDs of images", Arity = ArgumentArity.OneOrMore };
+        Option<string[]> only = Nodes();
+        Option<bool> force = new("--force", "-f")
+        {
+            Description = "Also remove images that have other names, or that stopped containers use",
+        };
+        return cli.CreateCommand("remove", "Remove images from nodes", [names, only, force], async run =>
+        {
+            NodeImageResults nodes = await NodeImageResults.StartAsync(run, run.Get(only) ?? []);
+            foreach (string name in run.Get(names))
+            {
+                IReadOnlyList<NodeImagesResult> results = await nodes.ReadAsync(
+                    run.Client.Images.RemoveAsync(name, run.Get(force), nodes.Ids, run.Cancellation));
+                int removed = results.Count(static r => r.Images.Count > 0);
+                if (removed == 0 && !nodes.HasFailed)
+                {
+                    throw new SwarmException(SwarmErrorCode.NotFound, $"no node has image {name}");
+                }
+
+                if (removed > 0)
+                {
+                    await run.Output.WriteLineAsync($"Removed {name} from {Human.Count(removed, "node")}.");
+                }
+            }
+
+            nodes.ThrowIfFailed();
+        });
+    }
+
+    // Nodes can have different images with the same name. Then each image has its own row.
+    private static void Print(Invocation run, ListFlags flags, IReadOnlyList<NodeImagesResult> nodes)
+    {
+        IGrouping<(string Name, string Id), NodeImage>[] images =
+        [
+            .. nodes.SelectMany(static n => n.Images)
+                .SelectMany(static i => i.Names.DefaultIfEmpty("<none>").Select(name => (Name: name, Image: i)))
+                .GroupBy(static i => (i.Name, i.Image.Id), static i => i.Image)
+                .OrderBy(static g => g.Key.Name, StringComparer.Ordinal),
+        ];
+        run.PrintList(flags, [.. images.Select(static g => g.First())], static i => i.Id, () => TextTable.Of(
+            images,
+            ("Name", static i => i.Key.Name),
+            ("ID", static i => ShortId(i.Key.Id)),
+            ("Created", i => Human.Ago(i.First().CreatedAt, run.Now)),
+            ("Size", static i => Human.Bytes(i.First().Size)),
+            ("Nodes", i => $"{i.Count()}/{nodes.Count}")));
+    }
+
+    // 12 digits without the algorithm, as Docker's tools show ids.
+    private static string ShortId(string id)
+    {
+        string digits = id[(id.IndexOf(':', StringComparison.Ordinal) + 1)..];
+        return digits.Length > 12 ? digits[..12] : digits;
+    }
+}
+
+/// <summary>Shows on a terminal how much data was sent. Elsewhere, it prints nothing.</summary>
+/// <param name="cli">The environment of the run.</param>
+internal sealed class SentBytes(Cli cli) : IProgress<long>, IDisposable
+{
+    // Goes to the start of the line and clears it.
+    private const string Clear = "\r\u001b[K";
+
+    private string _shown = "";
+
+    /// <inheritdoc/>
+    public void Report(long value)
+    {
+        string text = Human.Bytes(value);
+        if (cli.IsLive && text != _shown)
+        {
+            _shown = text;
+            cli.Output.Write($"{Clear}Sent {text}");
+        }
+    }
+
+    /// <summary>Clears the line.</summary>
+    public void Dispose()
+    {
+        if (_shown.Length > 0)
+        {
+            _shown = "";
+            cli.Output.Write(Clear);
+        }
+    }
+}

@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>Flags of <c>docker service</c> for containers that SwarmKit's swarmctl does not have.</summary>
+internal sealed class ContainerFlags
+{
+    private readonly EditFlags _group = Values("--group", "additional groups of the user", "group");
+
+    private readonly Option<bool?> _readOnly = new("--read-only") { Description = "Make the root file system of the containers read-only" };
+
+    private readonly EditFlags _host = new(
+        static (name, description) => Flag.Many(
+            name, description + ": NAME:ADDRESS", "host", static text => text.Split(',').Select(TaskText.ParseHost)),
+        "--host",
+        "additional lines of the hosts file",
+        HostOf,
+        "NAME:ADDRESS");
+
+    private readonly EditFlags _dns = Values("--dns", "DNS servers", "address");
+
+    private readonly EditFlags _dnsSearch = Values("--dns-search", "DNS search domains", "domain");
+
+    private readonly EditFlags _dnsOption = Values("--dns-option", "DNS options, such as ndots:2", "option");
+
+    private readonly EditFlags _sysctl = new(Flag.Pairs, "--sysctl", "kernel settings of the containers", EditFlags.KeyOf);
+
+    private readonly Option<string[]> _security = Flag.Texts(
+        "--security-opt",
+        "Security options: no-new-privileges, seccomp=unconfined or seccomp=FILE, apparmor=PROFILE, label=type:TYPE",
+        "option");
+
+    private readonly Option<string?> _credentialSpec = Flag.Text(
+        "--credential-spec", "Credentials of a managed service account on Windows: file://NAME, registry://KEY or config://NAME", "source");
+
+    private readonly Option<long?> _maxPids = Flag.Value(
+        "--limit-pids",
+        "Maximum number of processes in a container (0 for no limit)",
+        "number",
+        static t => Parse.Number(t, 0, long.MaxValue));
+
+    private readonly Option<long?> _oomScore = Flag.Value(
+        "--oom-score-adj",
+        "Change of the kernel's priority to kill the containers if memory is exhausted (-1000 to 1000)",
+        "number",
+        static t => Parse.Number(t, -1000, 1000));
+
+    private readonly Option<string?> _isolation = Flag.OneOf(
+        "--isolation", "Isolation of containers on Windows: default, process or hyperv", "default", "process", "hyperv");
+
+    /// <summary>Gets the flags for the labels of the containers.</summary>
+    public EditFlags Label { get; } = new(Flag.Pairs, "--container-label", "container labels", EditFlags.KeyOf);
+
+    /// <summary>Gets the flag that removes mounts.</summary>
+    public Option<string[]> RemoveMount { get; } = Flag.Texts("--mount-rm", "Remove the mount with this path in the container", "target");
+
+    /// <summary>Gets the flags for the health check.</summary>
+    public HealthFlags Health { get; } = new();
+
+    /// <summary>Gets all flags of this class.</summary>
+    public IEnumerable<Option> All =>
+    [
+        .. Lists.Select(static l => l.Replace), _readOnly, _security, _credentialSpec, _maxPids, _oomScore, _isolation, .. Health.All,
+    ];
+
+    /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
+    public IEnumerable<Option> Edits => [.. Lists.SelectMany(static l => l.Edits), RemoveMount];
+
+    private EditFlags[] Lists => [Label, _group, _host, _dns, _dnsSearch, _dnsOption, _sysctl];
+
+    /// <summary>Changes a container as the flags say.</summary>
+    /// <param name="result">The parsed command line.</param>
+    /// <param name="container">The container.</param>
+    public void Apply(ParseResult result, ContainerSpec container)
+    {
+        bool hasProfile = container.Labels.TryGetValue(ContainerSecurity.AppArmorLabel, out string? profile);
+        Label.Apply(result, container.Labels);
+        if (hasProfile)
+        {
+            // A user who replaces the labels does not mean the security profile.
+            container.Labels[ContainerSecurity.AppArmorLabel] = profile!;
+        }
+
+        _sysctl.Apply(result, container.Sysctls);
+        _group.Apply(result, container.Groups);
+        _host.Apply(result, container.Hosts);
+        if (_dns.IsSet(result) || _dnsSearch.IsSet(result) || _dnsOption.IsSet(result))
+        {
+            ContainerSpec.Types.DNSConfig dns = container.DnsConfig ??= new();
+            _dns.Apply(result, dns.Nameservers);
+            _dnsSearch.Apply(result, dns.Search);
+            _dnsOption.Apply(result, dns.Options);
+        }
+
+        if (result.IsSet(_security))
+        {
+            container.Privileges = null;
+            container.Labels.Remove(ContainerSecurity.AppArmorLabel);
+        }
+
+        foreach (string text in result.GetValue(_security) ?? [])
+        {
+            SecurityText.Apply(container, WithProfile(text));
+        }
+
+        if (result.GetValue(_credentialSpec) is { } source)
+        {
+            SecurityText.Apply(container, "credentialspec=" + source);
+        }
+
+        container.ReadOnly = result.GetValue(_readOnly) ?? container.ReadOnly;
+        container.PidsLimit = result.GetValue(_maxPids) ?? container.PidsLimit;
+        container.OomScoreAdj = result.GetValue(_oomScore) ?? container.OomScoreAdj;
+        container.Isolation = result.GetWord<ContainerSpec.Types.Isolation>(_isolation) ?? container.Isolation;
+        container.Healthcheck = Health.Apply(result, container.Healthcheck);
+    }
+
+    // As in 'docker run', the value is the path of a file with the profile.
+    private static string WithProfile(string text)
+    {
+        const string Seccomp = "seccomp=";
+        string path = text.StartsWith(Seccomp, StringComparison.Ordinal) ? text[Seccomp.Length..] : "";
+        return path is "" or "unconfined" or "builtin" ? text : Seccomp + File.ReadAllText(path);
+    }
+
+    private static EditFlags Values(string name, string values, string valueName) =>
+        new((flag, description) => Flag.List(flag, description, valueName), name, values, static value => value, valueName);
+
+    // The spec has the form of the hosts file: ADDRESS NAME. The flags have the form of docker: NAME:ADDRESS.
+    private static string HostOf(string line)
+    {
+        string[] words = line.Split(' ', 2);
+        return words.Length == 2 ? $"{words[1]}:{words[0]}" : line;
+    }
+}

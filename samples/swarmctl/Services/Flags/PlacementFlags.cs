@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The flags that select the nodes for the tasks.</summary>
+internal sealed class PlacementFlags
+{
+    private readonly Option<PlacementPreference[]> _preference = Flag.Many<PlacementPreference>(
+        "--placement-pref",
+        "Spread tasks evenly over the values of a label, such as spread=node.labels.zone; repeat the flag to spread within each value",
+        "preference",
+        static text => [TaskText.ParsePreference(text)]);
+
+    private readonly Option<PlacementPreference[]> _addedPreference = Flag.Many<PlacementPreference>(
+        "--placement-pref-add", "Add a placement preference after the existing ones", "preference", static text => [TaskText.ParsePreference(text)]);
+
+    private readonly Option<PlacementPreference[]> _removedPreference = Flag.Many<PlacementPreference>(
+        "--placement-pref-rm", "Remove a placement preference", "preference", static text => [TaskText.ParsePreference(text)]);
+
+    private readonly Option<ulong?> _maxPerNode = Flag.Number(
+        "--replicas-max-per-node", "Maximum number of replicas on one node (0 for no limit)");
+
+    private readonly Option<string?> _strategy = Flag.OneOf(
+        "--placement-strategy",
+        "spread (default): use all nodes evenly; binpack: fill a node before the next",
+        PlacementLabels.Spread,
+        PlacementLabels.BinPack);
+
+    private readonly Option<string?> _rebalance = Flag.OneOf(
+        "--rebalance",
+        "Whether 'service rebalance' may move running tasks: auto (default): if they use no files of their nodes; never; always",
+        "auto",
+        RebalanceLabels.Never,
+        RebalanceLabels.Always);
+
+    /// <summary>Gets the flags for constraints.</summary>
+    public EditFlags Constraint { get; } = new(
+        // Neither the key nor the value of a constraint can contain a comma.
+        static (name, description) => Flag.List(name, description + ", such as node.role==worker", "expression"),
+        "--constraint",
+        "placement constraints",
+        static expression => expression,
+        "expression");
+
+    /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
+    public IEnumerable<Option> Edits => [.. Constraint.Edits, _addedPreference, _removedPreference];
+
+    /// <summary>Gets all flags of this class.</summary>
+    public IEnumerable<Symbol> All => [Constraint.Replace, _preference, _maxPerNode, _strategy, _rebalance];
+
+    /// <summary>Changes the placement of a task as the flags say.</summary>
+    /// <param name="result">The parsed command line.</param>
+    /// <param name="spec">The task spec.</param>
+    public void Apply(ParseResult result, TaskSpec spec)
+    {
+        if (result.IsSet(Constraint.Replace) || Constraint.Edits.Any(result.IsSet))
+        {
+            RepeatedField<string> constraints = (spec.Placement ??= new Placement()).Constraints;
+            foreach (string removed in result.GetValue(Constraint.Remove) ?? [])
+            {
+                string existing = constraints.Count > 0 ? string.Join(", ", constraints) : "none";
+                Cli.Require(constraints.Contains(removed), $"the service has no constraint '{removed}'. Its constraints: {existing}");
+            }
+
+            Constraint.Apply(result, constraints);
+        }
+
+        if (result.IsSet(_preference))
+        {
+            SpecFlags.Replace(
+                (spec.Placement ??= new Placement()).Preferences, result.GetValue(_preference)!.Select(static p => p.Clone()));
+        }
+
+        if (result.IsSet(_addedPreference) || result.IsSet(_removedPreference))
+        {
+            RepeatedField<PlacementPreference> preferences = (spec.Placement ??= new Placement()).Preferences;
+            SpecFlags.Edit(preferences, result.GetValue(_removedPreference), result.GetValue(_addedPreference), static p => p);
+        }
+
+        if (result.GetValue(_maxPerNode) is { } max)
+        {
+            (spec.Placement ??= new Placement()).MaxReplicas = max;
+        }
+    }
+
+    /// <summary>Applies the flags whose values are labels of the service.</summary>
+    public void ApplyLabels(ParseResult result, ServiceBuilder service)
+    {
+        if (result.GetValue(_strategy) is { } strategy)
+        {
+            service.Label(PlacementLabels.Strategy, strategy);
+        }
+
+        if (result.GetValue(_rebalance) is { } rebalance)
+        {
+            service.Rebalance(rebalance == "auto" ? null : rebalance == RebalanceLabels.Always);
+        }
+    }
+}

@@ -1,0 +1,179 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Specs;
+using MountType = Swarm.Api.Mount.Types.Type;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The flags of <c>service create</c> and <c>service update</c>.</summary>
+internal sealed class ServiceFlags
+{
+    public Option<string?> Name { get; } = Flag.Text("--name", "Service name", "name");
+
+    public Option<string?> Mode { get; } = Flag.OneOf(
+        "--mode",
+        "replicated (default), global, or a job whose tasks run until they complete: replicated-job or global-job",
+        "replicated",
+        "global",
+        "replicated-job",
+        "global-job");
+
+    public Option<string?> Runtime { get; } = Flag.OneOf(
+        "--runtime", "How tasks run: container (default) or process", "container", "process");
+
+    public Option<string?> Image { get; } = Flag.Text("--image", "Container image", "image");
+
+    public Option<string[]> Command { get; } = Flag.Texts(
+        "--command", "Program to run; for a container, it replaces the entrypoint of the image; repeat the flag for each word", "word");
+
+    public Option<string[]> Entrypoint { get; } = Flag.Many<string>(
+        "--entrypoint", "The same as --command, but all words are one value, such as \"sh -c\"", "command", SpecText.SplitWords);
+
+    public Option<string[]> Args { get; } = Flag.Texts(
+        "--args", "Argument of the program; repeat the flag for each argument", "argument");
+
+    public EnvironmentFlags Env { get; } = new();
+
+    public Option<string?> Dir { get; } = Flag.Text("--dir", "Working directory", "path");
+
+    public Option<string?> User { get; } = Flag.Text("--user", "User of the program, optionally with a group: USER:GROUP", "user");
+
+    public Option<string?> StopSignal { get; } = Flag.Text("--stop-signal", "Signal that stops a task (default SIGTERM)", "signal");
+
+    public Option<TimeSpan?> StopGracePeriod { get; } = Flag.Duration(
+        "--stop-grace-period", "Time between the stop signal and the kill signal (default 10s)");
+
+    public Option<TimeSpan?> StopDelay { get; } = Flag.Duration(
+        "--stop-delay", "Time between the decision to stop a task and its stop signal (default 0s)");
+
+    public Option<bool?> RunningWhenListening { get; } = new(
+        "--running-when-listening") { Description = "Keep a process STARTING until it has reported a port" };
+
+    public EditFlags Label { get; } = new(Flag.Pairs, "--label", "service labels", EditFlags.KeyOf);
+
+    public Option<ulong?> Replicas { get; } = Flag.Number(
+        "--replicas", "Number of replicas of a replicated service, or of tasks that must complete in a replicated job (default 1)");
+
+    public JobFlags Job { get; } = new();
+
+    public StartFlags Start { get; } = new();
+
+    public PlacementFlags Placement { get; } = new();
+
+    public ResourceFlags Resources { get; } = new();
+
+    public Option<string?> LogDriver { get; } = Flag.Text("--log-driver", "Log driver of the tasks", "driver");
+
+    public Option<string[]> LogOpt { get; } = Flag.Pairs("--log-opt", "Options of the log driver");
+
+    public NetworkFlags Network { get; } = new();
+
+    public PublishFlags Publish { get; } = new();
+
+    public Option<string?> RestartCondition { get; } = Flag.OneOf(
+        "--restart-condition", "When to restart: any (default), on-failure or none", "any", "on-failure", "none");
+
+    public Option<TimeSpan?> RestartDelay { get; } = Flag.Duration("--restart-delay", "Delay between restarts (default 5s)");
+
+    public Option<ulong?> RestartMaxAttempts { get; } = Flag.Number(
+        "--restart-max-attempts", "Maximum number of restarts (0 for no limit)");
+
+    public Option<TimeSpan?> RestartWindow { get; } = Flag.Duration(
+        "--restart-window", "Time window for the number of restarts (0s for all time)");
+
+    public UpdateFlags Update { get; } = new("update");
+
+    public UpdateFlags Rollback { get; } = new("rollback");
+
+    public Option<string[]> ClusterVolume { get; } = Flag.Texts(
+        "--cluster-volume", "Cluster volumes of processes: NAME or group:NAME. Containers use --mount type=cluster", "volume");
+
+    public Option<FileReference[]> Secret { get; } = Files("--secret", "Existing secrets", "secret");
+
+    public Option<FileReference[]> Config { get; } = Files("--config", "Existing configs", "config");
+
+    public Option<FileReference[]> AddSecret { get; } = Files("--add-secret", "Add existing secrets", "secret");
+
+    public Option<string[]> RemoveSecret { get; } = Flag.List("--rm-secret", "Remove secrets by name", "secret");
+
+    public Option<FileReference[]> AddConfig { get; } = Files("--add-config", "Add existing configs", "config");
+
+    public Option<string[]> RemoveConfig { get; } = Flag.List("--rm-config", "Remove configs by name", "config");
+
+    public Option<string[]> AddCapability { get; } = Flag.List("--add-capability", "Add Linux capabilities", "capability");
+
+    public Option<string[]> RemoveCapability { get; } = Flag.List("--rm-capability", "Drop Linux capabilities", "capability");
+
+    public Option<string?> Hostname { get; } = Flag.Text("--hostname", "Hostname of the containers", "name");
+
+    public Option<bool?> Init { get; } = new(
+        "--init") { Description = "Run an init process in the containers, which forwards signals and reaps processes" };
+
+    public Option<bool?> Tty { get; } = new("--tty", "-t") { Description = "Allocate a terminal" };
+
+    public Option<bool?> OpenStdin { get; } = new("--open-stdin", "-i") { Description = "Keep standard input open" };
+
+    public Option<ContainerSpec.Types.Ulimit[]> Ulimit { get; } = Limits("--ulimit", "Limits");
+
+    public Option<ContainerSpec.Types.Ulimit[]> AddUlimit { get; } = Limits("--ulimit-add", "Add or change limits");
+
+    public Option<string[]> RemoveUlimit { get; } = Flag.Texts("--ulimit-rm", "Remove limits", "name");
+
+    public Option<Mount[]> Bind { get; } = Flag.Many<Mount>(
+        "--bind", "Bind mounts: SOURCE:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Bind, text)]);
+
+    public Option<Mount[]> Volume { get; } = Flag.Many<Mount>(
+        "--volume", "Volume mounts: NAME:TARGET[:ro]", "mount", static text => [MountText.Parse(MountType.Volume, text)]);
+
+    public Option<Mount[]> Npipe { get; } = Flag.Many<Mount>(
+        "--npipe", "Named pipe mounts: SOURCE:TARGET", "mount", static text => [MountText.Parse(MountType.Npipe, text)]);
+
+    public Option<Mount[]> Tmpfs { get; } = Flag.Many<Mount>(
+        "--tmpfs", "Mounts in memory: TARGET[:size=64m,mode=1777,ro]", "mount", static text => [MountText.ParseTmpfs(text)]);
+
+    public Option<Mount[]> Mount { get; } = Flag.Many<Mount>(
+        "--mount", "Mounts with all options: type=volume,source=data,target=/data", "mount", static text => [MountText.Parse(text)]);
+
+    public VersionFlags Versions { get; } = new();
+
+    public ContainerFlags Container { get; } = new();
+
+    public ImageFlags Registry { get; } = new();
+
+    public Option<bool> Force { get; } = new("--force") { Description = "Replace the tasks even if the spec does not change" };
+
+    /// <summary>Gets the flags that only containers support.</summary>
+    public IReadOnlyList<Option> ContainerOnly =>
+    [
+        Entrypoint, Hostname, Init, Tty, OpenStdin, Ulimit, AddUlimit, RemoveUlimit, Bind, Volume, Npipe, Tmpfs, Mount, AddCapability,
+        RemoveCapability, .. Container.All, .. Container.Edits, .. Resources.ContainerOnly,
+    ];
+
+    /// <summary>Gets the flags of <c>service create</c>.</summary>
+    public IEnumerable<Symbol> ForCreate => [Mode, Runtime, Secret, Config, AddCapability, RemoveCapability, Env.File, .. Common];
+
+    /// <summary>Gets the flags of <c>service update</c>.</summary>
+    public IEnumerable<Symbol> ForUpdate =>
+    [
+        Force, AddSecret, RemoveSecret, AddConfig, RemoveConfig, AddCapability, RemoveCapability, .. Common,
+        .. Env.Edits, .. Label.Edits, .. Placement.Edits, .. Resources.Edits, .. Container.Edits, AddUlimit, RemoveUlimit,
+        .. Network.Edits, .. Publish.Edits,
+    ];
+
+    private IEnumerable<Symbol> Common =>
+    [
+        Name, Image, Command, Entrypoint, Args, Env.Replace, Dir, User, StopSignal, StopGracePeriod, Label.Replace, Replicas,
+        StopDelay, RunningWhenListening, ClusterVolume, .. Versions.All,
+        .. Placement.All, .. Resources.All, LogDriver, LogOpt, .. Network.All, .. Publish.All,
+        RestartCondition, RestartDelay, RestartMaxAttempts, RestartWindow, .. Start.All, .. Job.All, .. Update.All, .. Rollback.All,
+        Hostname, Init, Tty, OpenStdin, Ulimit, Bind, Volume, Npipe, Tmpfs, Mount, .. Container.All, .. Registry.All,
+    ];
+
+    private static Option<ContainerSpec.Types.Ulimit[]> Limits(string name, string description) =>
+        Flag.Many(name, description + ": NAME=SOFT[:HARD]", "limit", static text => text.Split(',').Select(TaskText.ParseUlimit));
+
+    private static Option<FileReference[]> Files(string name, string description, string valueName) => Flag.Many(
+        name, description + ": NAME[:TARGET], or source=NAME,target=FILE,uid=1000,gid=1000,mode=0440", valueName, FileReference.ParseAll);
+}

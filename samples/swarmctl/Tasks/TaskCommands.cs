@@ -1,0 +1,66 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl task …</c>.</summary>
+internal static class TaskCommands
+{
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup(
+        "task",
+        "Task management",
+        ExecCommand.Build(cli),
+        Inspect(cli),
+        List(cli),
+        LogsCommand.ForTasks(cli),
+        Remove(cli),
+        WhyCommand.ForTasks(cli));
+
+    /// <summary>Creates the argument for the id of a task.</summary>
+    /// <returns>The argument.</returns>
+    public static Argument<string> Id() =>
+        new("task ID") { Description = "ID of the task. The first 4 characters of the ID are enough" };
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string> id = Id();
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Inspect a task", [id, .. format.Symbols], async run =>
+        {
+            ApiTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
+            if (!format.TryPrint(run, task))
+            {
+                IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [task.Spec]);
+                TaskFields.Of(task, await run.ReadNamesAsync(), references, run.Now).WriteTo(run.Output);
+            }
+        });
+    }
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
+        return cli.CreateCommand("ls", "List tasks", flags.Symbols.Prepend(all), async run =>
+        {
+            IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(cancellationToken: run.Cancellation);
+            Names names = await run.ReadNamesAsync();
+            IReadOnlyList<ApiTask> shown = PsTable.Sort(tasks.Where(t => run.Get(all) || TaskTables.IsCurrent(t)), names);
+            run.PrintList(flags, shown, static t => t.Id, () => TaskTables.List(shown, tasks, names, run.Now));
+        });
+    }
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string> id = Id();
+        return cli.CreateCommand("remove", "Remove a task", [id], async run =>
+        {
+            ApiTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
+            await run.Client.Tasks.RemoveAsync(task.Id, run.Cancellation);
+            run.Output.WriteLine(task.Id);
+        });
+    }
+}

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl volume …</c>.</summary>
+internal static class VolumeCommands
+{
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup(
+        "volume", "Cluster volume management", Create(cli), Inspect(cli), List(cli), Prune(cli), Remove(cli), Update(cli));
+
+    private static Command Create(Cli cli)
+    {
+        var flags = new VolumeCreateFlags();
+        return cli.CreateCommand("create", "Create a volume that tasks on several nodes can use", flags.All, async run =>
+        {
+            Volume volume = await run.Client.Volumes.CreateAsync(await flags.ToSpecAsync(run), run.Cancellation);
+            run.Output.WriteLine(volume.Id);
+        });
+    }
+
+    private static Command Inspect(Cli cli)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("volume");
+        FormatFlag format = FormatFlag.ForInspect();
+        return cli.CreateCommand("inspect", "Inspect volumes", [ids, .. format.Symbols], run => format.PrintEachAsync(
+            run,
+            ids,
+            id => run.Client.Volumes.ResolveAsync(id, run.Cancellation),
+            async volume => VolumeFields.Of(volume, await run.ReadNamesAsync()).WriteTo(run.Output)));
+    }
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        FilterFlag filter = FilterFlag.ForObjects("driver=nfs, group=fast, ", "driver", "group");
+
+        // Scripts for docker use this flag. All volumes in this list are cluster volumes.
+        Option<bool> cluster = new("--cluster") { Hidden = true };
+        return cli.CreateCommand("ls", "List volumes", [filter.Option, cluster, .. flags.Symbols], async run =>
+        {
+            IReadOnlyList<Volume> all = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
+            Volume[] volumes = Names.Sort(
+                all.Where(v => filter.Matches(
+                    run,
+                    v,
+                    (key, value) => value == (key == "group" ? v.Spec?.Group : v.Spec?.Driver?.Name))),
+                ObjectNaming.GetName);
+            run.PrintList(flags, volumes, static v => v.Id, () => TextTable.Of(
+                volumes,
+                ("ID", static v => v.Id),
+                ("Name", ObjectNaming.GetName),
+                ("Group", static v => v.Spec?.Group ?? ""),
+                ("Driver", static v => v.Spec?.Driver?.Name ?? ""),
+                ("Availability", static v => Wire.Name(v.Spec?.Availability ?? default)),
+                ("Status", VolumeFields.StatusOf),
+                ("Nodes", static v => v.PublishStatus.Count.ToString(CultureInfo.InvariantCulture))));
+        });
+    }
+
+    private static Command Prune(Cli cli)
+    {
+        var flags = new PruneFlags();
+        Option<bool> named = new("--all", "-a") { Description = "Also remove volumes with a name. Each cluster volume has a name" };
+        const string Description = "Remove all cluster volumes that no service uses, with their data";
+        return cli.CreateCommand("prune", Description, [named, .. flags.Symbols], async run =>
+        {
+            // Without this flag, docker keeps volumes with a name, because they can contain important data.
+            if (!run.Get(named))
+            {
+                await run.Cli.Error.WriteLineAsync(
+                    "Nothing was removed, because each cluster volume has a name. To remove the volumes that no service uses, add --all.");
+                return;
+            }
+
+            if (!await flags.ConfirmAsync(run, "This will remove all cluster volumes that no service uses, with their data."))
+            {
+                return;
+            }
+
+            IReadOnlyList<Volume> volumes = await run.Client.Volumes.ListAsync(cancellationToken: run.Cancellation);
+            HashSet<string> sources = GetSources(await run.Client.Services.ListAsync(cancellationToken: run.Cancellation));
+            await PruneFlags.RemoveAsync(
+                run,
+                volumes.Where(v => !v.PendingDelete && !IsUsed(v, sources) && flags.Matches(run, v)),
+                id => run.Client.Volumes.RemoveAsync(id, cancellationToken: run.Cancellation));
+        });
+    }
+
+    // The managers only know the volumes of running tasks. A service with 0 replicas needs its volumes, too, and so does a rollback.
+    private static HashSet<string> GetSources(IEnumerable<Service> services) => services
+        .SelectMany(static s => TaskVolumes.GetRequests(s.Spec?.Task).Concat(TaskVolumes.GetRequests(s.PreviousSpec?.Task)))
+        .Select(static r => r.Source)
+        .ToHashSet(StringComparer.OrdinalIgnoreCase);
+
+    private static bool IsUsed(Volume volume, HashSet<string> sources) =>
+        volume.PublishStatus.Count > 0
+        || sources.Contains(volume.Id)
+        || sources.Contains(volume.Spec?.Annotations?.Name ?? "")
+        || (volume.Spec?.Group is { Length: > 0 } group && sources.Contains(TaskVolumes.GroupPrefix + group));
+
+    private static Command Remove(Cli cli)
+    {
+        Argument<string[]> ids = ObjectArguments.Ids("volume");
+        Option<bool> force = new("--force", "-f")
+        {
+            Description = "Remove the volume only from the cluster, also if tasks use it. The storage plugin keeps the data",
+        };
+        return cli.CreateCommand("remove", "Remove volumes and their data", [ids, force], run => run.ForEachAsync(ids, async id =>
+        {
+            Volume volume = await run.Client.Volumes.ResolveAsync(id, run.Cancellation);
+            await run.Client.Volumes.RemoveAsync(volume.Id, run.Get(force), run.Cancellation);
+            run.Output.WriteLine(id);
+        }));
+    }
+
+    private static Command Update(Cli cli)
+    {
+        Argument<string> id = ObjectArguments.Id("volume");
+        Option<string?> availability = VolumeCreateFlags.CreateAvailability();
+        return cli.CreateCommand("update", "Change the availability of a volume", [id, availability], async run =>
+        {
+            Cli.Require(run.Get(availability) is not null, "nothing to change: add --availability active, pause or drain");
+            Volume volume = await run.Client.Volumes.ResolveAsync(run.Get(id), run.Cancellation);
+            await run.Client.Volumes.UpdateAsync(
+                volume.Id, spec => spec.Availability = run.Result.GetWord<Api.VolumeSpec.Types.VolumeAvailability>(availability)!.Value, run.Cancellation);
+            run.Output.WriteLine(run.Get(id));
+        });
+    }
+}

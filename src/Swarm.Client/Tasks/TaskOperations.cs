@@ -1,0 +1,150 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Runtime.CompilerServices;
+using Google.Protobuf.Collections;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using static Swarm.Client.ApiCalls;
+using ApiTask = Swarm.Api.Objects.Task;
+using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
+
+namespace Swarm.Client;
+
+/// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
+public sealed class TaskOperations : ObjectOperations<ApiTask, Filters>
+{
+    internal TaskOperations(ApiCalls calls)
+        : base(calls, ObjectKind.Task)
+    {
+    }
+
+    /// <summary>Removes a task.</summary>
+    /// <param name="id">The id of the task.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <returns>Completes when the task is removed.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">The task does not exist or is in use, or the call failed.</exception>
+    public Task RemoveAsync(string id, CancellationToken cancellationToken = default) => CallAsync(
+        Control.RemoveTaskAsync(new RemoveTaskRequest { TaskId = id }, cancellationToken: cancellationToken));
+
+    /// <summary>
+    /// Explains the slot of a task in words: its current task, the reason why this task does not run, and how earlier tasks ended.
+    /// </summary>
+    /// <param name="reference">
+    /// An id, a name or at least the first 4 characters of an id. The task can be an earlier task of its slot.
+    /// </param>
+    /// <param name="cancellationToken">Cancels the calls.</param>
+    /// <returns>The story.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one, or a call failed.</exception>
+    public async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
+    {
+        ApiTask task = await ResolveAsync(reference, cancellationToken);
+        var operations = new ServiceOperations(Calls, this, Calls.Time);
+        IReadOnlyList<Service> services = task.ServiceId.Length == 0
+            ? []
+            : await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
+        IReadOnlyList<ApiTask> tasks = await ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<Service>? others = StartOrder.GetServices(task.Annotations).Count > 0
+            ? await operations.ListAsync(cancellationToken: cancellationToken)
+            : null;
+        return ServiceStory.OfTask(task, services is [Service service, ..] ? service : null, tasks, nodes, Calls.Time.GetUtcNow(), others);
+    }
+
+    /// <summary>
+    /// Starts a program in a running task, on any node. It has the permissions, files and networks of the task.
+    /// </summary>
+    /// <param name="id">The id of the task.</param>
+    /// <param name="command">The program and its arguments. No shell is used.</param>
+    /// <param name="options">The options. Default: no terminal, and the user, directory and variables of the task.</param>
+    /// <param name="cancellationToken">Cancels the start. It does not end the program later.</param>
+    /// <returns>The running program. Dispose it to end the program. If this client disappears, the program ends, too.</returns>
+    /// <exception cref="SwarmException">
+    /// The task does not run, its node does not support this, the program cannot start, the client may only read, or the call failed.
+    /// </exception>
+    public Task<TaskExec> ExecAsync(
+        string id, IReadOnlyList<string> command, ExecOptions? options = null, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(id);
+        ArgumentNullException.ThrowIfNull(command);
+        options ??= new ExecOptions();
+        var start = new ExecStart
+        {
+            TaskId = id,
+            Command = { command },
+            Env = { options.Environment },
+            Dir = options.Directory,
+            User = options.User,
+            TerminalSize = options.Terminal,
+        };
+        return TaskExec.StartAsync(Calls.Exec, start, cancellationToken);
+    }
+
+    /// <summary>
+    /// Measures how much processor time and memory running tasks use. The nodes measure only while somebody reads, so the first report
+    /// needs a few seconds.
+    /// </summary>
+    /// <param name="selection">The ids of services, nodes or tasks. Default: all tasks.</param>
+    /// <param name="cancellationToken">Stops reading.</param>
+    /// <returns>
+    /// A report every 2 s by default. Each report contains the latest values of all selected tasks. The stream ends only with an error or
+    /// when the caller stops reading.
+    /// </returns>
+    /// <exception cref="SwarmException">The call was rejected or interrupted, for example by a change of the leader.</exception>
+    public async IAsyncEnumerable<UsageReport> ReadUsageAsync(
+        ReadUsageRequest? selection = null, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
+        using AsyncServerStreamingCall<UsageReport> call = Calls.Usage.Read(
+            selection ?? new ReadUsageRequest(), cancellationToken: cancellationToken);
+        while (await MoveNextAsync(call.ResponseStream, cancellationToken))
+        {
+            yield return call.ResponseStream.Current;
+        }
+    }
+
+    /// <summary>
+    /// Watches tasks. Continues after a lost connection and after a change of the leader, without a missing or repeated change.
+    /// </summary>
+    /// <param name="service">The id or name of a service. Default: the tasks of all services.</param>
+    /// <param name="node">The id or name of a node. A task appears when it is assigned to this node. Default: all nodes.</param>
+    /// <param name="options">The options. Default: all default values, which first report all existing tasks.</param>
+    /// <param name="cancellationToken">Ends the watch.</param>
+    /// <returns>The changes. The stream ends only with an error or when the caller stops reading.</returns>
+    /// <exception cref="Swarm.Core.SwarmException">
+    /// The service or node does not exist, or no manager was reachable for too long.
+    /// </exception>
+    public IAsyncEnumerable<ObjectChange<ApiTask>> WatchAsync(
+        string? service = null, string? node = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
+        ObjectWatch.WatchAsync(Calls, cancel => FindAsync(service, node, cancel), options, cancellationToken);
+
+    private async Task<WatchScope<ApiTask>> FindAsync(string? service, string? node, CancellationToken cancellationToken)
+    {
+        var filters = new Filters();
+        var events = new List<SelectBy>();
+        if (service is not null)
+        {
+            string id = (await new ServiceOperations(Calls, this, Calls.Time).ResolveAsync(service, cancellationToken)).Id;
+            filters.ServiceIds.Add(id);
+            events.Add(new SelectBy { ServiceId = id });
+        }
+
+        if (node is not null)
+        {
+            string id = (await new NodeOperations(Calls).ResolveAsync(node, cancellationToken)).Id;
+            filters.NodeIds.Add(id);
+            events.Add(new SelectBy { NodeId = id });
+        }
+
+        return new WatchScope<ApiTask>(ObjectKind.Task, events, cancel => ListAsync(filters, cancel));
+    }
+
+    private protected override async Task<ApiTask> SendGetAsync(string id, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.GetTaskAsync(new() { TaskId = id }, cancellationToken: cancellationToken))).Task;
+
+    private protected override async Task<IReadOnlyList<ApiTask>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+        (await CallAsync(Control.ListTasksAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Tasks;
+
+    private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>
+        (filters.Names, filters.IdPrefixes);
+}

@@ -1,0 +1,74 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Binary;
+
+namespace Swarm.Core;
+
+/// <summary>Writes numbers in base 36, with the digits 0–9 and a–z.</summary>
+internal static class Base36
+{
+    private const string Digits = "0123456789abcdefghijklmnopqrstuvwxyz";
+
+    // The highest power of 36 that is less than 2³², and its number of digits.
+    private const uint Chunk = 36u * 36 * 36 * 36 * 36 * 36;
+    private const int ChunkDigits = 6;
+
+    /// <summary>Converts bytes to a number in base 36.</summary>
+    /// <param name="bytes">The number: unsigned, big-endian.</param>
+    /// <param name="width">The minimum number of digits. Shorter numbers get leading zeros.</param>
+    /// <returns>The digits.</returns>
+    public static string Format(ReadOnlySpan<byte> bytes, int width)
+    {
+        // Each byte has less than two digits.
+        char[] digits = new char[Math.Max(width, 2 * bytes.Length)];
+        Write(bytes, digits);
+        int start = 0;
+        while (digits.Length - start > width && digits[start] == '0')
+        {
+            start++;
+        }
+
+        return new string(digits, start, digits.Length - start);
+    }
+
+    /// <summary>Writes a number with leading zeros.</summary>
+    /// <param name="bytes">The number: unsigned, big-endian.</param>
+    /// <param name="destination">Gets the digits. If it is too short for the number, it gets the last digits.</param>
+    internal static void Write(ReadOnlySpan<byte> bytes, Span<char> destination)
+    {
+        int words = (bytes.Length + 3) / 4;
+        Span<uint> number = words <= 16 ? stackalloc uint[words] : new uint[words];
+        for (int i = words - 1, end = bytes.Length; i >= 0; i--, end -= 4)
+        {
+            number[i] = end >= 4 ? BinaryPrimitives.ReadUInt32BigEndian(bytes[(end - 4)..]) : ReadFirst(bytes[..end]);
+        }
+
+        // Long division: each round removes the last digits of the number.
+        int at = destination.Length;
+        while (at > 0)
+        {
+            ulong rest = 0;
+            for (int i = 0; i < number.Length; i++)
+            {
+                ulong value = (rest << 32) | number[i];
+                number[i] = (uint)(value / Chunk);
+                rest = value % Chunk;
+            }
+
+            for (int i = 0; i < ChunkDigits && at > 0; i++, rest /= 36)
+            {
+                destination[--at] = Digits[(int)(rest % 36)];
+            }
+        }
+    }
+
+    private static uint ReadFirst(ReadOnlySpan<byte> bytes)
+    {
+        uint value = 0;
+        foreach (byte b in bytes)
+        {
+            value = (value << 8) | b;
+        }
+
+        return value;
+    }
+}

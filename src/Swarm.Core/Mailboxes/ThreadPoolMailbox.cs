@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma warning disable RS0030 // This is the I/O adapter between mailboxes and the thread pool.
+using System.Collections.Concurrent;
+
+namespace Swarm.Core;
+
+/// <summary>A mailbox that uses a thread of the thread pool only while it has work.</summary>
+internal sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
+{
+    // After this number of work items, a busy mailbox releases its thread, so that other mailboxes can run.
+    private const int MaxItemsPerRun = 256;
+
+    private readonly ConcurrentQueue<(SendOrPostCallback Work, object? State)> _queue = new();
+    private int _scheduled;
+
+    /// <summary>Creates an empty mailbox.</summary>
+    /// <param name="name">A name for logs.</param>
+    /// <param name="time">The clock.</param>
+    public ThreadPoolMailbox(string name, TimeProvider time)
+    {
+        Name = name;
+        Time = time;
+    }
+
+    /// <inheritdoc/>
+    public override string Name { get; }
+
+    /// <inheritdoc/>
+    public override TimeProvider Time { get; }
+
+    /// <inheritdoc/>
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        ArgumentNullException.ThrowIfNull(d);
+        _queue.Enqueue((d, state));
+        Schedule();
+    }
+
+    void IThreadPoolWorkItem.Execute()
+    {
+        SynchronizationContext? before = Current;
+        SetSynchronizationContext(this);
+        try
+        {
+            for (int i = 0; i < MaxItemsPerRun && _queue.TryDequeue(out var item); i++)
+            {
+                item.Work(item.State);
+            }
+        }
+        finally
+        {
+            SetSynchronizationContext(before);
+            Volatile.Write(ref _scheduled, 0);
+            Interlocked.MemoryBarrier();
+            if (!_queue.IsEmpty)
+            {
+                Schedule();
+            }
+        }
+    }
+
+    private void Schedule()
+    {
+        if (Interlocked.CompareExchange(ref _scheduled, 1, 0) == 0)
+        {
+            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        }
+    }
+}

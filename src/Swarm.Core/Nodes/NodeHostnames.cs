@@ -1,0 +1,75 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core;
+
+/// <summary>
+/// Defines which host names the constraint <c>node.hostname</c> accepts. A node reports its host name itself. So a node that reports the name
+/// of another node would get the tasks and secrets of that node.
+/// </summary>
+/// <remarks>
+/// The managers write the <see cref="OwnerLabel"/>. An operator can confirm the name with the <see cref="ConfirmedLabel"/>, which nodes cannot
+/// change.
+/// </remarks>
+public static class NodeHostnames
+{
+    /// <summary>The engine label of a node whose host name belongs to another node. It starts with the id of the other node.</summary>
+    internal const string OwnerLabel = "swarm.ext.v1.hostname-owner";
+
+    /// <summary>The node label with which an operator confirms a host name. Its value is the host name.</summary>
+    internal const string ConfirmedLabel = "swarm.ext.v1.hostname";
+
+    /// <summary>Gets the host name that placement constraints use.</summary>
+    /// <param name="node">The node.</param>
+    /// <returns>The name. Empty if the node has none, or if the name belongs to another node.</returns>
+    internal static string GetConfirmedHostname(this Node node) => GetOwner(node).Length == 0 ? node.Description?.Hostname ?? "" : "";
+
+    /// <summary>Gets why the constraint <c>node.hostname</c> does not accept the host name of a node.</summary>
+    /// <param name="node">The node.</param>
+    /// <returns>The reason as a text for people. Empty if the constraint accepts the name.</returns>
+    internal static string GetHostnameProblem(this Node node) =>
+        GetOwner(node) is { Length: > 0 } owner
+            ? $"its host name belongs to node {owner}, so node.hostname does not match it. If this machine replaces that node, "
+                + "remove that node. Otherwise, rename this machine, or confirm the name with "
+                + $"\"swarmctl node update {node.Id} --label-add {ConfirmedLabel}={node.Description.Hostname}\""
+            : "";
+
+    /// <summary>
+    /// Finds the nodes whose machine has probably joined again, for example after it left the cluster or lost its disk: they are DOWN, and
+    /// their host name belongs to a later node.
+    /// </summary>
+    /// <param name="nodes">All nodes of the cluster.</param>
+    /// <returns>The ids of these nodes, each with a text for people: what happened, then what to do.</returns>
+    public static IReadOnlyDictionary<string, string> FindReplaced(IEnumerable<Node> nodes)
+    {
+        ArgumentNullException.ThrowIfNull(nodes);
+        var replaced = new Dictionary<string, string>(StringComparer.Ordinal);
+        foreach (IGrouping<string, Node> machine in nodes.GroupBy(static n => n.Description?.Hostname ?? "", StringComparer.OrdinalIgnoreCase))
+        {
+            Node newest = machine.MaxBy(static n => (n.Meta?.CreatedAt.ToTime() ?? default, n.Status?.State != NodeStatus.Types.State.Down))!;
+            if (newest.GetConfirmedHostname().Length == 0 || newest.Status?.State == NodeStatus.Types.State.Down)
+            {
+                continue;
+            }
+
+            foreach (Node former in machine.Where(n => n.Id != newest.Id && n.Status?.State == NodeStatus.Types.State.Down))
+            {
+                string demote = former.Spec?.DesiredRole == NodeRole.Manager ? $"\"swarmctl node demote {former.Id}\", then " : "";
+                replaced.Add(
+                    former.Id,
+                    $"node {newest.Id} has joined later with the same host name. If it is the same machine, run {demote}\"swarmctl node rm {former.Id}\"");
+            }
+        }
+
+        return replaced;
+    }
+
+    private static string GetOwner(Node node)
+    {
+        string name = node.Description?.Hostname ?? "";
+        bool isConfirmed = node.Spec?.Annotations?.Labels.TryGetValue(ConfirmedLabel, out string? confirmed) == true
+            && string.Equals(confirmed, name, StringComparison.OrdinalIgnoreCase);
+        return !isConfirmed && node.Description?.Engine?.Labels.TryGetValue(OwnerLabel, out string? owner) == true ? owner.Split(' ')[0] : "";
+    }
+}

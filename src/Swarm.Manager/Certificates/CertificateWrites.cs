@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Store;
+using Issuance = Swarm.Api.IssuanceStatus.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// A write that stores the result of a signature request. If the node has sent a different request since then, the write does nothing.
+/// </summary>
+internal sealed record CertificateWrite(string NodeId, ByteString Request, NodeRole Role, ByteString Certificate, string Error)
+{
+    public void Apply(IStoreTransaction transaction)
+    {
+        if (transaction.Get<Node>(NodeId) is { Certificate: { } before } node
+            && CertificateWrites.NeedsSignature(node)
+            && before.Csr.Equals(Request)
+            && before.Role == Role)
+        {
+            Certificate after = before.ShallowCopy();
+            after.Certificate_ = Certificate;
+            after.Status = new IssuanceStatus { State = Error.Length == 0 ? Issuance.Issued : Issuance.Failed, Err = Error };
+            transaction.Update(node.WithCertificate(after));
+        }
+    }
+}
+
+/// <summary>The store transactions of the certificate service, and checks of the certificate state.</summary>
+internal static class CertificateWrites
+{
+    /// <summary>Checks whether a node waits for a signature.</summary>
+    public static bool NeedsSignature(Node node) =>
+        node.Certificate is { Csr.IsEmpty: false, Status.State: Issuance.Pending or Issuance.Renew };
+
+    /// <summary>Checks whether the certificate request of a node is complete. The state then changes only after a new request.</summary>
+    public static bool IsFinal(Node node) => node.Certificate?.Status?.State is Issuance.Issued or Issuance.Failed or Issuance.Rotate;
+
+    /// <summary>Creates the node object for a node that joins with a token.</summary>
+    /// <exception cref="SwarmException">The token is not valid for this cluster, or it is a manager token and managers cannot
+    /// join.</exception>
+    public static Node Join(IStoreTransaction transaction, IssueNodeCertificateRequest request, bool acceptManagers)
+    {
+        Cluster? cluster = transaction.All<Cluster>().FirstOrDefault();
+        NodeRole role = JoinTokenCheck.GetRole(cluster, request.Token, acceptManagers);
+
+        // If a node does not receive the response, it sends the same request again. The same request must give the same node id. Otherwise
+        // the node would get two node objects.
+        string id = SwarmId.Format(SHA256.HashData(request.Csr.Span).AsSpan(0, SwarmId.RandomBytes));
+        if (transaction.Get<Node>(id) is { } known)
+        {
+            return known;
+        }
+
+        var node = new Node
+        {
+            Id = id,
+            Role = role,
+            Spec = new NodeSpec
+            {
+                Annotations = new Annotations(),
+                DesiredRole = role,
+                Membership = NodeSpec.Types.Membership.Accepted,
+                Availability = request.Availability,
+            },
+            Status = new NodeStatus { State = NodeStatus.Types.State.Unknown },
+            Certificate = new Certificate
+            {
+                Role = role,
+                Csr = request.Csr,
+                Cn = id,
+                Status = new IssuanceStatus { State = Issuance.Pending },
+            },
+
+            // Docker Engines take the port from their node object.
+            VXLANUDPPort = cluster?.VXLANUDPPort ?? 0,
+        };
+        transaction.Create(node);
+        return node;
+    }
+
+    /// <summary>Stores a member's request for a new certificate. The certificate will have the node's current role.</summary>
+    /// <param name="transaction">The transaction.</param>
+    /// <param name="nodeId">The node.</param>
+    /// <param name="request">The certificate request in PEM.</param>
+    /// <param name="digest">The digest of the certificate that the node uses for this request. Empty if it is unknown.</param>
+    /// <exception cref="SwarmException">The node is not a member of the cluster.</exception>
+    public static Node Renew(IStoreTransaction transaction, string nodeId, ByteString request, string digest)
+    {
+        Node node = transaction.Get<Node>(nodeId)
+            ?? throw new SwarmException(
+                SwarmErrorCode.NotFound, $"node {nodeId} is not a member of this cluster, or was removed. Join again with a token");
+        if (NeedsSignature(node) && node.Certificate.Csr.Equals(request) && node.Certificate.Role == node.Role)
+        {
+            return node;
+        }
+
+        Node updated = KnownCertificates.Keep(node, digest).WithCertificate(new Certificate
+        {
+            Role = node.Role,
+            Csr = request,
+            Cn = nodeId,
+            Status = new IssuanceStatus { State = Issuance.Renew },
+        });
+        transaction.Update(updated);
+        return updated;
+    }
+}

@@ -1,0 +1,207 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Security;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The gRPC service that issues node certificates. A new node authenticates with a join token, a member with its current certificate.
+/// Requests are stored in the replicated state, and the current leader signs them. Thread-safe.
+/// </summary>
+internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStartable
+{
+    private readonly StoreWriter _writer;
+    private readonly CaOptions _options;
+    private readonly ICertificateIssuer _issuer;
+    private readonly CaCore _core;
+    private readonly Reactor _reactor;
+    private readonly ExternalSigner _external;
+    private readonly ILogger _logger;
+    private (Cluster Cluster, ByteString CrossCertificates, ClusterCa Authority)? _opened;
+
+    /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
+    /// <param name="writer">The writer of the store.</param>
+    /// <param name="options">Settings of the service. The constructor checks them.</param>
+    /// <param name="issuer">Checks requests and signs certificates. The signing key comes from the cluster object in the store.</param>
+    /// <param name="mailbox">Runs the work of the service.</param>
+    /// <param name="logger">Receives errors. Default: no logs.</param>
+    /// <param name="external">Connects to external authorities, if the cluster has any. Default: this is not possible.</param>
+    /// <exception cref="ArgumentException">A setting is out of range.</exception>
+    public NodeCaService(
+        StoreWriter writer,
+        CaOptions options,
+        ICertificateIssuer issuer,
+        Mailbox mailbox,
+        ILogger? logger = null,
+        IExternalAuthority? external = null)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.Validate();
+        _writer = writer;
+        _options = options;
+        _issuer = issuer;
+        _external = new ExternalSigner(external, issuer);
+        _logger = logger ?? NullLogger.Instance;
+        _core = new CaCore(options);
+        _reactor = new Reactor(writer, mailbox, _core, _logger, Execute);
+    }
+
+    /// <summary>Starts to process changes of the store.</summary>
+    public void Start() => _reactor.Start();
+
+    /// <inheritdoc/>
+    public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(
+        IssueNodeCertificateRequest request, ServerCallContext context)
+    {
+        CheckRequest(request);
+        ICallerIdentity caller = context.GetCaller();
+        Func<IStoreTransaction, Node> ask = caller.Role == CallerRole.None
+            ? transaction => CertificateWrites.Join(transaction, request, _options.AcceptManagers)
+            : transaction => CertificateWrites.Renew(transaction, caller.NodeId, request.Csr, caller.CertificateDigest);
+        return _writer.SubmitAsync<IssueNodeCertificateResponse>(
+            "ca.issue",
+            transaction =>
+            {
+                Node node = ask(transaction);
+                var response = new IssueNodeCertificateResponse
+                {
+                    NodeId = node.Id,
+                    NodeMembership = node.Spec?.Membership ?? NodeSpec.Types.Membership.Accepted,
+                };
+                return _ => response;
+            },
+            context.CancellationToken);
+    }
+
+    /// <inheritdoc/>
+    public override Task<NodeCertificateStatusResponse> NodeCertificateStatus(
+        NodeCertificateStatusRequest request, ServerCallContext context)
+    {
+        CancellationToken cancellationToken = context.CancellationToken;
+        return _reactor.Mailbox.RunAsync(async () =>
+        {
+            long number = _reactor.NextNumber();
+            try
+            {
+                return await _reactor.WaitForResponseAsync<NodeCertificateStatusResponse>(
+                    number, (_, now) => _core.AddWaiter(number, request.NodeId, now), cancellationToken);
+            }
+            finally
+            {
+                _reactor.Step(_ => _core.RemoveWaiter(number));
+            }
+        });
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        await _reactor.FailCallsAsync(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");
+        await _reactor.DisposeAsync();
+    }
+
+    private void CheckRequest(IssueNodeCertificateRequest request)
+    {
+        if (request.Csr.IsEmpty)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "the certificate request (CSR) is missing");
+        }
+
+        if (request.Csr.Length > CaOptions.MaxRequestBytes)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"the certificate request has {request.Csr.Length} bytes. The maximum is {CaOptions.MaxRequestBytes}");
+        }
+
+        if (!Enum.IsDefined(request.Availability))
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"{(int)request.Availability} is not a valid node availability");
+        }
+
+        _issuer.CheckRequest(request.Csr);
+    }
+
+    private void Execute(ReactorOutput output)
+    {
+        switch (output)
+        {
+            case CaOutput.Sign sign:
+                Sign(sign);
+                break;
+            case CaOutput.Post post:
+                _reactor.Post("ca.issued", post.Write.Apply, (error, now) => _core.OnPosted(post.Write, error, now));
+                break;
+        }
+    }
+
+    private void Sign(CaOutput.Sign request)
+    {
+        if (ExternalSigner.GetAddresses(request.Cluster).Count > 0)
+        {
+            SignExternally(request);
+            return;
+        }
+
+        try
+        {
+            Cluster cluster = request.Cluster;
+            TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
+            ByteString certificate = GetAuthority(cluster, request.CrossCertificates).IssueNodeCertificate(
+                request.Request, request.NodeId, request.Role, cluster.Id, life, _reactor.Mailbox.Time.GetUtcNow());
+            _core.OnSigned(request, certificate, "");
+        }
+        catch (SwarmException e)
+        {
+            _core.OnSigned(request, null, e.Message);
+        }
+    }
+
+    private async void SignExternally(CaOutput.Sign request)
+    {
+        CancellationToken stopping = _reactor.Stopping;
+        try
+        {
+            ByteString certificate = await _external.SignAsync(
+                request.Cluster,
+                request.CrossCertificates,
+                ExternalCertificateRequest.ForNode(request.Request, request.NodeId, request.Role, request.Cluster.Id),
+                _reactor.Mailbox.Time.GetUtcNow(),
+                stopping);
+            _reactor.Step(_ => _core.OnSigned(request, certificate, ""));
+        }
+        catch (SwarmException e) when (e.Code == SwarmErrorCode.InvalidArgument)
+        {
+            _reactor.Step(_ => _core.OnSigned(request, null, e.Message));
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            // The manager stops. The next leader signs the request.
+        }
+        catch (Exception e)
+        {
+            // The host program can replace the connection to the authority, so any error is possible. No caller waits for this result.
+            RootsLog.NotSigned(_logger, request.NodeId, e.Message);
+            _reactor.Step(now => _core.OnSignatureDelayed(request, now));
+        }
+    }
+
+    private ClusterCa GetAuthority(Cluster cluster, ByteString crossCertificates)
+    {
+        if (_opened is not { } opened || !Equals(opened.Cluster.RootCa, cluster.RootCa)
+            || !opened.CrossCertificates.Equals(crossCertificates))
+        {
+            _opened = opened = (cluster, crossCertificates, ClusterAuthority.Open(_issuer, cluster, crossCertificates));
+        }
+
+        return opened.Authority;
+    }
+}

@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Raft;
+using Swarm.Raft.Storage;
+
+namespace Swarm.Manager;
+
+/// <summary>The open log of one manager, with its initial state and keys. Dispose it after the Raft node that writes to it.</summary>
+internal sealed class ManagerDisk : IDisposable
+{
+    private readonly MembersFile _file;
+
+    internal ManagerDisk(RaftDisk log, LogIdentity identity, RaftInitialState initial, ManagerKeys keys, MembersFile file, RaftMemberTable members) =>
+        (Log, Identity, Initial, Keys, _file, Members) = (log, identity, initial, keys, file, members);
+
+    /// <summary>The log on disk.</summary>
+    public RaftDisk Log { get; }
+
+    /// <summary>The cluster id and the Raft id that the log belongs to.</summary>
+    public LogIdentity Identity { get; }
+
+    /// <summary>The content of the log at the start.</summary>
+    public RaftInitialState Initial { get; }
+
+    /// <summary>One line for each damaged or incomplete part of the log that was removed at the start.</summary>
+    public IReadOnlyList<string> Losses { get; internal init; } = [];
+
+    /// <summary>The encryption keys of the log.</summary>
+    public ManagerKeys Keys { get; }
+
+    /// <summary>The members that are known before the log is applied.</summary>
+    public RaftMemberTable Members { get; }
+
+    /// <summary>The nodes that were managers until this start made its manager the only one.</summary>
+    internal IReadOnlyList<string> LostManagers { get; init; } = [];
+
+    /// <summary>Saves the members for the next start.</summary>
+    /// <exception cref="LogIOException">A disk operation failed.</exception>
+    public void SaveMembers() => _file.Save(Members);
+
+    /// <summary>Closes the log.</summary>
+    public void Dispose() => Log.Dispose();
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Raft;
+using Swarm.Store;
+using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Updates the manager status list from the Raft group: the members and the leader. On the leader, it also updates which members are
+/// reachable. Without a leader, each manager finds this out itself. Runs in its mailbox.
+/// </summary>
+internal sealed class ManagerStatusUpdater : IAsyncDisposable
+{
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    private readonly ManagerStatusList _statuses;
+    private readonly ManagerConsensus _consensus;
+    private readonly StoreWriter _writer;
+    private readonly ILeaderResolver _leaders;
+    private readonly Mailbox _mailbox;
+    private ITimer? _timer;
+    private readonly QuorumMonitor _quorum;
+    private bool _isChecking;
+    private bool _disposed;
+
+    public ManagerStatusUpdater(
+        ManagerStatusList statuses, ManagerConsensus consensus, StoreWriter writer, ILeaderResolver leaders, Mailbox mailbox, ILogger logger)
+    {
+        _quorum = new QuorumMonitor(consensus, writer, mailbox.Time, logger);
+        (_statuses, _consensus, _writer, _leaders, _mailbox) = (statuses, consensus, writer, leaders, mailbox);
+    }
+
+    /// <inheritdoc cref="QuorumMonitor.Missing"/>
+    public string MissingManagers => _quorum.Missing;
+
+    public void Start()
+    {
+        _leaders.Changed += OnChanged;
+        _timer = _mailbox.Time.CreateTimer(_ => _mailbox.Post(Check), null, TimeSpan.Zero, CheckInterval);
+    }
+
+    public ValueTask DisposeAsync()
+    {
+        _leaders.Changed -= OnChanged;
+        _disposed = true;
+        _quorum.Stop();
+        _timer?.Dispose();
+        return ValueTask.CompletedTask;
+    }
+
+    private void OnChanged(object? sender, EventArgs e) => _mailbox.Post(Check);
+
+    private async void Check()
+    {
+        if (_isChecking || _disposed)
+        {
+            return;
+        }
+
+        _isChecking = true;
+        try
+        {
+            bool leads = _writer.IsLeading;
+            RaftStatus? status = leads ? await _consensus.Node.GetStatusAsync() : null;
+            ulong leader = _consensus.Node.Leader;
+            _quorum.Check(leader != 0 || !_consensus.IsStarted);
+            IReadOnlyList<ulong> learners = _consensus.Node.Members.Learners;
+            _statuses.Set([.. _consensus.Members.All.Select(m => new ManagerMember(
+                m.NodeId, m.Addr, m.RaftId == leader && (m.RaftId != _consensus.RaftId || leads),
+                GetReachability(m, learners.Contains(m.RaftId), status), m.RaftId)
+            {
+                IsLearner = learners.Contains(m.RaftId),
+            })]);
+        }
+        catch (RaftException)
+        {
+            // The Raft node has stopped. Keep the last known status.
+        }
+        finally
+        {
+            _isChecking = false;
+        }
+    }
+
+    // Operators stop the next manager as soon as all managers are reachable. So a manager that cannot vote yet must not look like the others.
+    private Reachability GetReachability(RaftMember member, bool isLearner, RaftStatus? status)
+    {
+        bool isReachable = member.RaftId == _consensus.RaftId
+            || (status is null ? !_quorum.IsUnreachable(member.RaftId) : MembershipRules.IsActive(status, member.RaftId));
+        return !isReachable ? Reachability.Unreachable : isLearner ? Reachability.Unknown : Reachability.Reachable;
+    }
+}

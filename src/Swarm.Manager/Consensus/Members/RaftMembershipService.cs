@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The gRPC service with which managers join and leave the Raft group. It runs on the leader, and other managers forward calls to the
+/// leader. Thread-safe.
+/// </summary>
+/// <param name="membership">Makes the membership changes.</param>
+/// <param name="members">The members of the Raft group.</param>
+internal sealed class RaftMembershipService(ManagerMembership membership, RaftMemberTable members) : RaftMembership.RaftMembershipBase
+{
+    /// <inheritdoc/>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.InvalidArgument"/>: the address is invalid. For other errors, see
+    /// <see cref="ManagerMembership.AddAsync"/>.
+    /// </exception>
+    public override async Task<JoinResponse> Join(JoinRequest request, ServerCallContext context)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+
+        // Use the identity of the original caller. With the identity of the manager that forwarded the call, two nodes would become one
+        // member.
+        ICallerIdentity caller = context.GetCaller();
+        RaftMember member = await membership.AddAsync(caller.NodeId, ResolveAnyAddress(request.Addr, caller.RemoteAddress));
+        var response = new JoinResponse { RaftId = member.RaftId };
+        response.Members.AddRange(members.All);
+        response.RemovedMembers.AddRange(members.ToSnapshot().Removed);
+        return response;
+    }
+
+    /// <inheritdoc/>
+    /// <exception cref="SwarmException">
+    /// <see cref="SwarmErrorCode.PermissionDenied"/>: the member belongs to a different node. For other errors, see
+    /// <see cref="ManagerMembership.RemoveAsync"/>.
+    /// </exception>
+    public override async Task<LeaveResponse> Leave(LeaveRequest request, ServerCallContext context)
+    {
+        ArgumentNullException.ThrowIfNull(request);
+        ulong id = request.Node?.RaftId ?? 0;
+        if (members.Find(id) is { } member && member.NodeId != context.GetCaller().NodeId)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "a manager can remove only itself from the group. To remove another manager, demote it with 'swarmctl node demote'");
+        }
+
+        await membership.RemoveAsync(id);
+        return new LeaveResponse();
+    }
+
+    /// <summary>Replaces an "any address" host, such as 0.0.0.0, with the address of the caller.</summary>
+    private static string ResolveAnyAddress(string address, string callerAddress)
+    {
+        int colon = address.LastIndexOf(':');
+        if (colon <= 0 || !ushort.TryParse(address.AsSpan(colon + 1), out ushort port) || port == 0)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument, $"'{address}' is not a valid address. Use HOST:PORT, for example 10.0.0.5:4242");
+        }
+
+        bool any = IPAddress.TryParse(address.AsSpan(0, colon).Trim("[]"), out IPAddress? host)
+            && (host.Equals(IPAddress.Any) || host.Equals(IPAddress.IPv6Any));
+        return any && IPEndPoint.TryParse(callerAddress, out IPEndPoint? caller) ? new IPEndPoint(caller.Address, port).ToString() : address;
+    }
+}

@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Raft.Grpc.Wire;
+using Swarm.Rpc;
+
+namespace Swarm.Raft.Grpc;
+
+/// <summary>
+/// Receives messages from other managers, with the services <c>docker.swarmkit.v1.Raft</c> and <c>swarm.ext.v1.RaftLink</c>. The
+/// certificate of the caller must belong to the sender of the message. The only exception are requests that a member forwards to the
+/// leader. A vote request is accepted only if its sender can be reached. Thread-safe.
+/// </summary>
+/// <param name="peers">Finds the members.</param>
+/// <param name="transport">Checks whether a member can be reached.</param>
+/// <param name="node">Gets the local member, which receives the messages; null if there is none.</param>
+internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transport, Func<RaftNode?> node)
+{
+    /// <summary>Creates the definitions of both services, for a server.</summary>
+    /// <returns>New definitions.</returns>
+    public IReadOnlyList<ServerServiceDefinition> Bind() =>
+    [
+        ServerServiceDefinition.CreateBuilder()
+            .AddMethod(RaftMethods.Process, ProcessAsync)
+            .AddMethod(RaftMethods.Stream, StreamAsync)
+            .AddMethod(RaftMethods.Resolve, Resolve)
+            .Build(),
+        ServerServiceDefinition.CreateBuilder().AddMethod(RaftMethods.Link, LinkAsync).Build(),
+    ];
+
+    private Task<Api.ProcessRaftMessageResponse> ProcessAsync(RaftEnvelope request, ServerCallContext context)
+    {
+        ReceiveAll(request, context);
+        return Task.FromResult(new Api.ProcessRaftMessageResponse());
+    }
+
+    private async Task<Api.StreamRaftMessageResponse> StreamAsync(IAsyncStreamReader<RaftEnvelope> chunks, ServerCallContext context)
+    {
+        while (await chunks.MoveNext(context.CancellationToken))
+        {
+            if (chunks.Current.Messages.Count > 0 && chunks.Current.Messages[0].ToMessage() is { Type: MessageType.MsgSnap } first)
+            {
+                await ReceiveSnapshotAsync(first, chunks, context);
+                break;
+            }
+
+            ReceiveAll(chunks.Current, context);
+        }
+
+        return new Api.StreamRaftMessageResponse();
+    }
+
+    private async Task LinkAsync(
+        IAsyncStreamReader<RaftEnvelope> batches, IServerStreamWriter<Api.Ext.RaftBatchTaken> answers, ServerCallContext context)
+    {
+        while (await batches.MoveNext(context.CancellationToken))
+        {
+            ReceiveAll(batches.Current, context);
+        }
+    }
+
+    private Task<Api.ResolveAddressResponse> Resolve(Api.ResolveAddressRequest request, ServerCallContext context) =>
+        peers.Find(request.RaftId) is { } peer
+            ? Task.FromResult(new Api.ResolveAddressResponse { Addr = peer.Address })
+            : throw new SwarmException(SwarmErrorCode.NotFound, $"member {request.RaftId:x} is not in the raft group");
+
+    private void ReceiveAll(RaftEnvelope envelope, ServerCallContext context)
+    {
+        RaftNode to = Member();
+        foreach (RaftMessageWire wire in envelope.Messages)
+        {
+            RaftMessage message = wire.ToMessage();
+            CheckSender(message, context);
+            switch (message.Type)
+            {
+                case MessageType.MsgProp or MessageType.MsgSnap:
+                    // Proposals are not forwarded to the leader, and a snapshot never arrives in a batch.
+                    break;
+                case MessageType.MsgVote or MessageType.MsgPreVote:
+                    ReceiveVoteRequest(to, message);
+                    break;
+                default:
+                    to.Receive(message);
+                    break;
+            }
+        }
+
+        if (envelope.Messages.Count > 0)
+        {
+            transport.OnReceived(envelope.Messages[0].ToMessage().From);
+        }
+    }
+
+    private async void ReceiveVoteRequest(RaftNode to, RaftMessage message)
+    {
+        // A leader that its voters cannot reach would be useless.
+        if (await transport.IsHealthyAsync(message.From))
+        {
+            to.Receive(message);
+        }
+    }
+
+    private async Task ReceiveSnapshotAsync(RaftMessage first, IAsyncStreamReader<RaftEnvelope> chunks, ServerCallContext context)
+    {
+        RaftNode to = Member();
+        CheckSender(first, context);
+        if (first.Snapshot is not { Index: > 0 } snapshot)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, "a MsgSnap message must contain a snapshot");
+        }
+
+        using RaftIncomingSnapshot incoming = to.BeginSnapshot(first);
+        do
+        {
+            foreach (RaftMessageWire wire in chunks.Current.Messages)
+            {
+                RaftMessage chunk = wire.ToMessage();
+                if (chunk.Type != MessageType.MsgSnap || chunk.From != first.From
+                    || chunk.Snapshot?.Index != snapshot.Index || chunk.Snapshot.Term != snapshot.Term)
+                {
+                    throw new SwarmException(SwarmErrorCode.InvalidArgument, "the chunks of a snapshot must have the same metadata");
+                }
+
+                incoming.Write(wire.SnapshotData.Span);
+            }
+        }
+        while (await chunks.MoveNext(context.CancellationToken));
+        incoming.Complete();
+        ConsensusLog.SnapshotReceived(transport.Logger, transport.Peers.Find(first.From)?.NodeId ?? $"{first.From:x}", snapshot.Index);
+    }
+
+    private RaftNode Member() =>
+        node() ?? throw new SwarmException(SwarmErrorCode.FailedPrecondition, "this node is not a member of a raft group now");
+
+    private void CheckSender(in RaftMessage message, ServerCallContext context)
+    {
+        if (message.Type is MessageType.MsgReadIndex or MessageType.MsgTransferLeader && IsFromMember(context))
+        {
+            // Other members forward these messages to the leader. So the sender in the message is the first requester, or the next leader.
+            return;
+        }
+
+        if (peers.IsRemoved(message.From))
+        {
+            transport.OnRemovedMember(message.From, context.GetCaller().NodeId);
+            throw new SwarmException(SwarmErrorCode.NotFound, "raft: member was removed from the cluster");
+        }
+
+        // A new member can send messages before its addition is applied here, so it may still be unknown. Managers never forward other Raft
+        // messages.
+        if (context.GetCaller() is { IsLocal: false } caller
+            && (caller.ForwardedBy.Length > 0 || (peers.Find(message.From) is { } peer && caller.NodeId != peer.NodeId)))
+        {
+            throw new SwarmException(SwarmErrorCode.PermissionDenied, $"member {message.From:x} is not node {caller.NodeId}");
+        }
+    }
+
+    private bool IsFromMember(ServerCallContext context)
+    {
+        if (context.GetCaller() is not { IsLocal: false, ForwardedBy.Length: 0 } caller)
+        {
+            return false;
+        }
+
+        ConfState members = Member().Members;
+        return members.Voters.Concat(members.VotersOutgoing).Concat(members.Learners)
+            .Any(id => peers.Find(id) is { } peer && peer.NodeId == caller.NodeId);
+    }
+}

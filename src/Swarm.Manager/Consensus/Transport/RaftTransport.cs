@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Raft.Grpc;
+
+/// <summary>
+/// Sends Raft messages to other managers. Members with this software get long streams. SwarmKit members get a separate call for each
+/// message. A slow or stopped member does not affect the others. All queues have limits. Thread-safe.
+/// </summary>
+internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
+{
+    /// <summary>The name of the feature that shows that a member supports the streams of this transport.</summary>
+    public const string LinkFeature = "raft-link";
+
+    // A removed member usually learns of its removal within seconds, and stops. It can start again later.
+    private static readonly TimeSpan RemovalTime = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(30);
+
+    private readonly IRpcConnector _connector;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<ulong, GrpcPeerLink> _links = [];
+
+    // The removed members that still send messages, with the times of the first and of the last message.
+    private readonly Dictionary<ulong, (DateTimeOffset First, DateTimeOffset Last)> _removed = [];
+    private RaftNode? _node;
+    private bool _stopped;
+
+    /// <summary>Creates a transport. Call <see cref="Attach"/> before the first message.</summary>
+    /// <param name="peers">Finds the members.</param>
+    /// <param name="connector">Opens connections with the certificate of this manager.</param>
+    /// <param name="mailbox">Runs the transport, and supplies its clock.</param>
+    /// <param name="disk">Reads the chunks of snapshots. Use a separate mailbox, so that a slow disk does not delay messages to other
+    /// members.</param>
+    /// <param name="logger">Receives log messages. Null: no log.</param>
+    public RaftTransport(IRaftPeerResolver peers, IRpcConnector connector, Mailbox mailbox, Mailbox disk, ILogger? logger = null)
+    {
+        ArgumentNullException.ThrowIfNull(peers);
+        ArgumentNullException.ThrowIfNull(connector);
+        ArgumentNullException.ThrowIfNull(mailbox);
+        ArgumentNullException.ThrowIfNull(disk);
+        Peers = peers;
+        Mailbox = mailbox;
+        Disk = disk;
+        _connector = connector;
+        Logger = logger ?? NullLogger.Instance;
+    }
+
+    internal IRaftPeerResolver Peers { get; }
+
+    internal Mailbox Mailbox { get; }
+
+    internal Mailbox Disk { get; }
+
+    internal ILogger Logger { get; }
+
+    internal RaftNode Node => _node ?? throw new InvalidOperationException("Call Attach before the transport is used.");
+
+    /// <summary>Connects the transport with the local member.</summary>
+    /// <param name="node">The member. It receives reports about sent messages.</param>
+    public void Attach(RaftNode node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        _node = node;
+    }
+
+    /// <inheritdoc/>
+    public void Send(ReadOnlySpan<RaftMessage> messages)
+    {
+        foreach (ref readonly RaftMessage message in messages)
+        {
+            // Proposals are not forwarded, because a leader prepares its entries itself.
+            if (message.Type != MessageType.MsgProp && (Link(message.To) is not { } link || !link.Add(message)))
+            {
+                Node.ReportUnreachable(message.To);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public void SendSnapshot(RaftMessage message, Func<Stream?> open)
+    {
+        if (Link(message.To) is { } link)
+        {
+            Mailbox.Post(() => link.SendSnapshot(message, open));
+        }
+        else
+        {
+            Node.ReportSnapshot(message.To, arrived: false);
+        }
+    }
+
+    /// <summary>Asks a member whether its Raft service is healthy.</summary>
+    /// <param name="id">The id of the member.</param>
+    /// <returns>False if the service is not healthy, if there is no response in time, or if the member is unknown.</returns>
+    public Task<bool> IsHealthyAsync(ulong id) => Link(id) is { } link
+        ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == true) : Task.FromResult(false);
+
+    /// <summary>
+    /// Closes the connections to members that were removed or have a new address. Call this after each change of the members. New
+    /// connections are opened when there is a message to send.
+    /// </summary>
+    public void PeersChanged()
+    {
+        lock (_gate)
+        {
+            foreach ((ulong id, GrpcPeerLink link) in _links.ToArray())
+            {
+                if (Peers.Find(id) is not { } peer || peer.Address != link.Peer.Address)
+                {
+                    _links.Remove(id);
+                    Stop(link);
+
+                    // The messages in its queue are lost.
+                    _node?.ReportUnreachable(id);
+                }
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync()
+    {
+        GrpcPeerLink[] links;
+        lock (_gate)
+        {
+            _stopped = true;
+            links = [.. _links.Values];
+            _links.Clear();
+        }
+
+        foreach (GrpcPeerLink link in links)
+        {
+            await Mailbox.RunAsync(() => link.DisposeAsync().AsTask());
+        }
+    }
+
+    /// <summary>
+    /// Called for each message of a removed member. If it does not stop, it belongs to another cluster with the same certificates. This
+    /// happens if old managers start again after a new cluster was forced.
+    /// </summary>
+    internal void OnRemovedMember(ulong id, string nodeId)
+    {
+        DateTimeOffset now = Mailbox.Time.GetUtcNow();
+        lock (_gate)
+        {
+            (DateTimeOffset first, DateTimeOffset last) = _removed.GetValueOrDefault(id, (now, now));
+            first = now - last > MaxSilence ? now : first;
+            bool isNews = now - first >= RemovalTime && last - first < RemovalTime;
+            _removed[id] = (first, now);
+            if (!isNews)
+            {
+                return;
+            }
+        }
+
+        ConsensusLog.OtherCluster(Logger, nodeId);
+    }
+
+    /// <summary>Called for each batch of messages from a member. Thread-safe.</summary>
+    internal void OnReceived(ulong from)
+    {
+        GrpcPeerLink? link;
+        lock (_gate)
+        {
+            link = _links.GetValueOrDefault(from);
+        }
+
+        if (link is { IsPaused: true })
+        {
+            Mailbox.Post(link.OnSignOfLife);
+        }
+    }
+
+    internal async Task DelayAsync(TimeSpan pause, CancellationToken stop)
+    {
+        try
+        {
+            await Task.Delay(pause, Mailbox.Time, stop);
+        }
+        catch (OperationCanceledException)
+        {
+            // The caller checks whether it must stop.
+        }
+    }
+
+    private GrpcPeerLink? Link(ulong id)
+    {
+        lock (_gate)
+        {
+            if (_links.TryGetValue(id, out GrpcPeerLink? link))
+            {
+                return link;
+            }
+
+            if (_stopped || Peers.Find(id) is not { } peer)
+            {
+                return null;
+            }
+
+            try
+            {
+                link = new GrpcPeerLink(this, peer, _connector.Connect(peer.Address, SwarmRoleNames.Manager));
+            }
+            catch (SwarmException)
+            {
+                // The known address of the member is not valid. It cannot be reached until there is a valid address.
+                return null;
+            }
+
+            _links.Add(id, link);
+            Mailbox.Post(link.Start);
+            return link;
+        }
+    }
+
+    private void Stop(GrpcPeerLink link) => Mailbox.Post(async () => await link.DisposeAsync());
+}

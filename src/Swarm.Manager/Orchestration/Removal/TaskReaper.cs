@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration.Jobs;
+using Swarm.Orchestration.Slots;
+using Swarm.Orchestration.Work;
+using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Orchestration;
+
+/// <summary>Deletes tasks that are no longer needed. Not thread-safe.</summary>
+/// <remarks>
+/// These are stopped tasks with the desired state REMOVE, orphaned tasks without a service, and the oldest tasks of each slot beyond the
+/// history limit of the cluster. A job also has a limit for its runs.
+/// </remarks>
+public sealed class TaskReaper : IController
+{
+    private readonly OrchestrationOptions _options;
+    private readonly WorkQueue<string> _deletable = new();
+    private readonly WorkQueue<SlotAddress> _slots = new();
+    private long? _limit;
+
+    /// <summary>Creates a task reaper.</summary>
+    /// <param name="options">The options. They are used if the cluster has no value. Null means the defaults.</param>
+    public TaskReaper(OrchestrationOptions? options = null)
+    {
+        _options = options ?? new OrchestrationOptions();
+        _options.Validate();
+    }
+
+    /// <inheritdoc/>
+    public string Name => "reaper";
+
+    /// <inheritdoc/>
+    public void Initialize(IControllerInitContext context)
+    {
+        _limit = LimitOf(context.Head);
+        context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
+    }
+
+    /// <inheritdoc/>
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        if (change.New is ApiTask task)
+        {
+            Enqueue(task, head, change.Action == ChangeAction.Create);
+        }
+        else if (change.New is Service service)
+        {
+            // The limit of restart attempts decides how many tasks a slot keeps. Also a new limit can allow fewer tasks than the history limit
+            // of the cluster did. A new run of a job makes the oldest run obsolete.
+            if (change.Old is not Service before || MaxAttempts(before) != MaxAttempts(service)
+                || before.GetRun() != service.GetRun()
+                || JobRuns.GetHistory(before.Spec?.Annotations) != JobRuns.GetHistory(service.Spec?.Annotations))
+            {
+                EnqueueAll(head.TasksByService(service.Id), head);
+            }
+        }
+        else if (change.New is Cluster && LimitOf(head) is var limit && limit != _limit)
+        {
+            _limit = limit;
+            EnqueueAll(head.All<ApiTask>(), head);
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool Reconcile(IControllerContext context)
+    {
+        while (_deletable.TryPeek(out string? id))
+        {
+            if (context.Head.Get<ApiTask>(id) is { } task && CanDelete(task, context.Head) && !context.TryUpdateOrSkip(task, tx => tx.Remove<ApiTask>(id)))
+            {
+                return true;
+            }
+
+            _deletable.TryTake(out _);
+        }
+
+        while (_slots.TryPeek(out SlotAddress slot))
+        {
+            foreach (ApiTask old in Excess(slot, context.Head))
+            {
+                if (!context.TryUpdateOrSkip(old, tx => tx.Remove<ApiTask>(old.Id)))
+                {
+                    return true;
+                }
+            }
+
+            _slots.TryTake(out _);
+        }
+
+        return false;
+    }
+
+    private static bool CanDelete(ApiTask task, IStoreReader head)
+    {
+        TaskState state = task.ObservedState();
+        return task.DesiredState == TaskState.Remove
+            ? state is < TaskState.Assigned or >= TaskState.Complete
+            : state == TaskState.Orphaned && (task.ServiceId.Length == 0 || head.Get<Service>(task.ServiceId) is null);
+    }
+
+    private static ulong MaxAttempts(Service service) => service.Spec?.Task?.Restart?.MaxAttempts ?? 0;
+
+    private long LimitOf(IStoreReader head) =>
+        head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration?.TaskHistoryRetentionLimit
+        ?? _options.TaskHistoryRetentionLimit;
+
+    private void EnqueueAll(IEnumerable<ApiTask> tasks, IStoreReader head)
+    {
+        foreach (ApiTask task in tasks)
+        {
+            Enqueue(task, head);
+        }
+    }
+
+    private void Enqueue(ApiTask task, IStoreReader head, bool isNew = false)
+    {
+        if (CanDelete(task, head))
+        {
+            _deletable.Add(task.Id);
+        }
+        else if (task.ServiceId.Length > 0 && (isNew || task.DesiredState is > TaskState.Running and < TaskState.Remove))
+        {
+            // Only the slots of jobs depend on the mode of their service.
+            SlotKey key = task.JobIteration is null ? SlotKey.Of(task) : SlotKey.Of(task, head.Get<Service>(task.ServiceId));
+            _slots.Add(new SlotAddress(task.ServiceId, key));
+        }
+    }
+
+    private IReadOnlyList<ApiTask> Excess(SlotAddress address, IStoreReader head)
+    {
+        if (_limit is not { } limit || head.Get<Service>(address.ServiceId) is not { } service)
+        {
+            return [];
+        }
+
+        ulong attempts = MaxAttempts(service);
+        if (service.IsJob())
+        {
+            return JobHistory.FindExcess(service, new SlotTasks(address.Key.GetTasks(service, head)), limit, attempts);
+        }
+
+        if (limit < 0)
+        {
+            return [];
+        }
+
+        // Always keep the newest task. It shows whether the slot has finished or is free.
+        long keep = attempts > 0 ? (long)Math.Min(attempts, long.MaxValue - 1) + 1 : Math.Max(limit, 1);
+        SlotTasks slot = new(address.Key.GetTasks(service, head));
+        long excess = slot.All.Length - keep;
+        return excess <= 0
+            ? []
+            : [.. slot.All.Where(t => t.Id != slot.Newest?.Id && ServiceCompletion.HasStopped(t)).Take((int)excess)];
+    }
+}

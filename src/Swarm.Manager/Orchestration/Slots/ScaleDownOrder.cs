@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Orchestration.Slots;
+
+namespace Swarm.Orchestration;
+
+/// <summary>Selects the slots to remove when a service has too many.</summary>
+internal static class ScaleDownOrder
+{
+    /// <summary>Selects slots on the nodes with the most tasks of the service first, so that the remaining tasks are well spread.</summary>
+    /// <remarks>
+    /// On equal nodes, slots without a running task are first, then slots with a higher number. Slots without a node are before all others.
+    /// </remarks>
+    /// <param name="slots">The slots in use, in order.</param>
+    /// <param name="excess">The number of slots to remove. It must not exceed the number of slots.</param>
+    /// <returns>The slots, in the order of removal.</returns>
+    public static List<SlotKey> Choose(IEnumerable<KeyValuePair<SlotKey, SlotInfo>> slots, int excess)
+    {
+        // Number the tasks on each node in the order in which they would be kept: running tasks first, then low slots. Tasks with the
+        // highest numbers are removed.
+        var copies = new Dictionary<string, int>(StringComparer.Ordinal);
+        var ranked = new List<(int Copy, bool Idle, SlotKey Key)>();
+        foreach ((SlotKey key, SlotInfo info) in slots.OrderByDescending(static s => s.Value.IsRunning).ThenBy(static s => s.Key))
+        {
+            int copy = int.MaxValue;
+            if (info.NodeId.Length > 0)
+            {
+                copy = copies[info.NodeId] = copies.GetValueOrDefault(info.NodeId) + 1;
+            }
+
+            ranked.Add((copy, !info.IsRunning, key));
+        }
+
+        ranked.Sort();
+        ranked.Reverse();
+        return [.. ranked.Take(excess).Select(static r => r.Key)];
+    }
+}

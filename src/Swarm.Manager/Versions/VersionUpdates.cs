@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Orchestration.Work;
+using Swarm.Store;
+
+namespace Swarm.Orchestration.Versions;
+
+/// <summary>
+/// Updates services that follow the latest version of a secret or config, when there is a new version. The update is an ordinary update of
+/// the service. Not thread-safe.
+/// </summary>
+/// <remarks>
+/// Each version is selected only once for a service (<see cref="DataVersions.GetSelected"/>). So if the update fails and is rolled back,
+/// the service keeps its old version until there is a newer one. This controller must run before the orchestrators: then a new service gets
+/// the latest version before its first task is created.
+/// </remarks>
+internal sealed class VersionUpdates : IController
+{
+    private readonly WorkQueue<string> _services = new();
+
+    // The services that follow each secret or config.
+    private readonly Dictionary<string, SortedSet<string>> _followers = new(StringComparer.OrdinalIgnoreCase);
+
+    /// <inheritdoc/>
+    public string Name => "versions";
+
+    /// <inheritdoc/>
+    public void Initialize(IControllerInitContext context) => context.ForEach<Service>(service => ServiceChanged(null, service));
+
+    /// <inheritdoc/>
+    public void OnChanged(in StoreChange change, IStoreReader head)
+    {
+        if (change.Subject is Service)
+        {
+            ServiceChanged(change.Old as Service, change.New as Service);
+        }
+        else if (change is { Action: ChangeAction.Create, New: (Secret or Config) and { } data }
+            && _followers.TryGetValue(DataVersions.GetKey(data), out SortedSet<string>? followers))
+        {
+            foreach (string id in followers)
+            {
+                _services.Add(id);
+            }
+        }
+    }
+
+    /// <inheritdoc/>
+    public bool Reconcile(IControllerContext context)
+    {
+        foreach (string id in context.DueTimers)
+        {
+            _services.Add(id);
+        }
+
+        return !_services.TryProcessAll(context, Update);
+    }
+
+    // Returns false if the controller cannot write more in this turn.
+    private static bool Update(IControllerContext context, string id)
+    {
+        if (context.Head.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(context.Head, service) is null)
+        {
+            return true;
+        }
+
+        bool isEarly = false;
+        if (!context.TryUpdateOrSkip(service, tx => isEarly = !TryUpdate(tx, service.Id)))
+        {
+            return false;
+        }
+
+        if (isEarly)
+        {
+            context.SetTimer(service.Id, context.Now);
+        }
+
+        return true;
+    }
+
+    // Returns false if the service must be updated in the next log entry.
+    private static bool TryUpdate(IStoreTransaction tx, string id)
+    {
+        if (tx.Get<Service>(id) is not { } service || VersionSelection.SelectLatest(tx, service) is not { } spec)
+        {
+            return true;
+        }
+
+        if (service.PreviousSpec is null && !tx.TasksByService(id).Any())
+        {
+            tx.Update(service.WithSpec(spec)); // The service is new. It has nothing to update.
+            return true;
+        }
+
+        // The version of a spec is the index of its log entry. Two specs of a service must not have the same version.
+        if (service.SpecVersion?.Index == tx.EntryIndex)
+        {
+            return false;
+        }
+
+        tx.Update(RevisionHistory.ChangeSpec(tx, service, spec));
+        return true;
+    }
+
+    private void ServiceChanged(Service? before, Service? after)
+    {
+        foreach (string key in DataVersions.GetFollowed(before))
+        {
+            if (_followers.TryGetValue(key, out SortedSet<string>? followers) && followers.Remove(before!.Id) && followers.Count == 0)
+            {
+                _followers.Remove(key);
+            }
+        }
+
+        foreach (string key in DataVersions.GetFollowed(after))
+        {
+            if (!_followers.TryGetValue(key, out SortedSet<string>? followers))
+            {
+                _followers.Add(key, followers = new SortedSet<string>(StringComparer.Ordinal));
+            }
+
+            followers.Add(after!.Id);
+            _services.Add(after.Id);
+        }
+    }
+}
+
+/// <summary>Replaces the secrets and configs of a service by their latest versions.</summary>
+internal static class VersionSelection
+{
+    /// <summary>Selects the latest versions that a service follows and does not use yet.</summary>
+    /// <param name="state">The store.</param>
+    /// <param name="service">The service.</param>
+    /// <returns>The new spec. Null if the service does not need another spec.</returns>
+    public static ServiceSpec? SelectLatest(IStoreReader state, Service service)
+    {
+        IReadOnlyList<string> followed = DataVersions.GetFollowed(service);
+        if (followed.Count == 0 || service.Spec?.Task is not { } task)
+        {
+            return null;
+        }
+
+        var latest = new Dictionary<string, IStoreObject>(StringComparer.Ordinal);
+        IReadOnlyDictionary<string, string> selected = RevisionHistory.GetSelectedVersions(state, service.Id);
+        foreach (IStoreObject used in DataVersions.GetUsed(state, task))
+        {
+            string key = DataVersions.GetKey(used);
+            if (followed.Contains(key, StringComparer.OrdinalIgnoreCase) && DataVersions.FindLatest(state, used) is var newest
+                && newest.Id != used.Id && selected.GetValueOrDefault(key) != newest.Id)
+            {
+                latest[used.Id] = newest;
+            }
+        }
+
+        return latest.Count == 0 ? null : service.Spec.WithTask(Replace(task, latest));
+    }
+
+    private static TaskSpec Replace(TaskSpec task, Dictionary<string, IStoreObject> latest)
+    {
+        TaskSpec replaced = task.WithResourceReferences(task.ResourceReferences.Select(
+            r => latest.TryGetValue(r.ResourceId, out IStoreObject? version) ? r.WithResourceId(version.Id) : r));
+        if (task.Container is { } container)
+        {
+            replaced.Container = container
+                .WithSecrets(container.Secrets.Select(
+                    s => latest.TryGetValue(s.SecretId, out IStoreObject? version)
+                        ? s.WithSecretId(version.Id).WithSecretName(version.Name) : s))
+                .WithConfigs(container.Configs.Select(
+                    c => latest.TryGetValue(c.ConfigId, out IStoreObject? version)
+                        ? c.WithConfigId(version.Id).WithConfigName(version.Name) : c));
+        }
+
+        return replaced;
+    }
+}

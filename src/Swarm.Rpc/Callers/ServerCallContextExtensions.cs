@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+
+namespace Swarm.Rpc;
+
+/// <summary>Extension methods that give services the identity of the caller.</summary>
+internal static class ServerCallContextExtensions
+{
+    private static readonly object Key = new();
+
+    /// <summary>
+    /// Gets the identity of the caller. It is set before the service runs. It works in the same way over TLS, the control socket and in
+    /// memory.
+    /// </summary>
+    /// <param name="context">The call.</param>
+    /// <returns>The caller.</returns>
+    /// <exception cref="InvalidOperationException">The service is not served by this package.</exception>
+    public static ICallerIdentity GetCaller(this ServerCallContext context)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        return context.UserState.TryGetValue(Key, out object? caller)
+            ? (ICallerIdentity)caller
+            : throw new InvalidOperationException("this call has no caller identity. Serve the service with RpcServer or InMemoryNetwork.");
+    }
+
+    /// <summary>Sets the identity of the caller. Interceptors for authorization use it, and tests that call a service directly.</summary>
+    /// <param name="context">The call.</param>
+    /// <param name="caller">The caller.</param>
+    public static void SetCaller(this ServerCallContext context, ICallerIdentity caller)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        context.UserState[Key] = caller;
+    }
+}

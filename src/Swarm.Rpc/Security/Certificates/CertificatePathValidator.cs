@@ -1,0 +1,189 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Swarm.Security;
+
+/// <summary>
+/// Validates a certificate: finds a path from it to a trusted root (RFC 5280 §6, only the parts that clusters need). Uses no network, no
+/// revocation lists and no root certificates of the system. Thread-safe.
+/// </summary>
+/// <remarks>
+/// This class does not use the chain builder of .NET, because that does not support cross certificates. While a cluster changes its root,
+/// the old root signs a certificate for the new root with the same name. The chain builder treats each certificate whose subject equals its
+/// issuer as a root, so it would stop there.
+/// </remarks>
+internal static class CertificatePathValidator
+{
+    private const int MaxDepth = 8;
+    private const int MaxSignatureChecks = 64;
+    private const string ServerAuthentication = "1.3.6.1.5.5.7.3.1";
+    private const string ClientAuthentication = "1.3.6.1.5.5.7.3.2";
+
+    // These extensions are checked here, or they do not restrict paths.
+    private static readonly string[] KnownCritical = ["2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.37", "2.5.29.14", "2.5.29.35"];
+
+    /// <summary>Validates the certificate of a peer.</summary>
+    /// <param name="leaf">The certificate of the peer.</param>
+    /// <param name="intermediates">The other certificates that the peer sent. They are not trusted.</param>
+    /// <param name="roots">The trusted roots.</param>
+    /// <param name="purpose">Whether the peer is the server or the client.</param>
+    /// <param name="now">The current time.</param>
+    /// <returns>The reason why the certificate is not trusted. Null if it is trusted.</returns>
+    public static string? FindProblem(
+        X509Certificate2 leaf,
+        IReadOnlyList<X509Certificate2> intermediates,
+        IReadOnlyList<X509Certificate2> roots,
+        CertificatePurpose purpose,
+        DateTimeOffset now)
+    {
+        try
+        {
+            var search = new Search(intermediates, roots, now);
+            return CheckLeaf(leaf, purpose, now)
+                ?? (search.FindPath(leaf, []) ? null : search.Problem ?? "the certificate is not signed by a trusted root");
+        }
+        catch (CryptographicException e)
+        {
+            return $"the certificate is damaged: {e.Message}";
+        }
+    }
+
+    /// <summary>Checks whether one of the DNS names of a certificate is equal to a name. Ignores upper and lower case.</summary>
+    /// <param name="certificate">The certificate.</param>
+    /// <param name="name">The expected name.</param>
+    /// <returns>True if the certificate has this name.</returns>
+    public static bool HasName(X509Certificate2 certificate, string name)
+    {
+        foreach (X509Extension extension in certificate.Extensions)
+        {
+            if (extension.Oid?.Value != "2.5.29.17")
+            {
+                continue;
+            }
+
+            var names = new X509SubjectAlternativeNameExtension(extension.RawData);
+            return names.EnumerateDnsNames().Any(n => string.Equals(n, name, StringComparison.OrdinalIgnoreCase));
+        }
+
+        return false;
+    }
+
+    private static string? CheckLeaf(X509Certificate2 leaf, CertificatePurpose purpose, DateTimeOffset now)
+    {
+        string? problem = CheckTime(leaf, now) ?? CheckCritical(leaf);
+        if (problem is not null)
+        {
+            return problem;
+        }
+
+        string desired = purpose == CertificatePurpose.Server ? ServerAuthentication : ClientAuthentication;
+        X509EnhancedKeyUsageExtension? usage = leaf.Extensions.OfType<X509EnhancedKeyUsageExtension>().FirstOrDefault();
+        return usage is null || usage.EnhancedKeyUsages.Cast<Oid>().Any(o => o.Value == desired)
+            ? null
+            : $"the certificate cannot be used as a {(purpose == CertificatePurpose.Server ? "server" : "client")} certificate";
+    }
+
+    private static string? CheckTime(X509Certificate2 certificate, DateTimeOffset now)
+    {
+        DateTimeOffset from = certificate.NotBefore.ToUniversalTime();
+        DateTimeOffset to = certificate.NotAfter.ToUniversalTime();
+        return now < from ? $"the certificate is not valid before {from:u}. Check the clocks."
+            : now > to ? $"the certificate expired at {to:u}"
+            : null;
+    }
+
+    private static string? CheckCritical(X509Certificate2 certificate)
+    {
+        X509Extension? unknown = certificate.Extensions.FirstOrDefault(e => e.Critical && !KnownCritical.Contains(e.Oid?.Value));
+        return unknown is null ? null : $"the certificate has an unknown critical extension ({unknown.Oid?.Value})";
+    }
+
+    private sealed class Search(IReadOnlyList<X509Certificate2> intermediates, IReadOnlyList<X509Certificate2> roots, DateTimeOffset now)
+    {
+        private int _checksLeft = MaxSignatureChecks;
+
+        // Contains the most useful reason: a matching signature whose issuer may not sign certificates.
+        public string? Problem { get; private set; }
+
+        public bool FindPath(X509Certificate2 child, List<X509Certificate2> path)
+        {
+            foreach (X509Certificate2 root in roots)
+            {
+                if (IsIssuer(root, child, path))
+                {
+                    return true;
+                }
+            }
+
+            if (path.Count >= MaxDepth)
+            {
+                return false;
+            }
+
+            foreach (X509Certificate2 next in intermediates)
+            {
+                if (next.Equals(child) || path.Any(next.Equals) || !IsIssuer(next, child, path))
+                {
+                    continue;
+                }
+
+                if (FindPath(next, [.. path, child]))
+                {
+                    return true;
+                }
+            }
+
+            return false;
+        }
+
+        private bool IsIssuer(X509Certificate2 issuer, X509Certificate2 child, List<X509Certificate2> path)
+        {
+            if (!issuer.SubjectName.RawData.AsSpan().SequenceEqual(child.IssuerName.RawData) || _checksLeft-- <= 0
+                || !CertificateSignature.Verify(child, issuer))
+            {
+                return false;
+            }
+
+            string? problem = CheckTime(issuer, now) ?? CheckCritical(issuer) ?? CheckMayIssue(issuer, child, path);
+            if (problem is not null)
+            {
+                Problem = $"the issuer ({issuer.Subject}) is not trusted: {problem}";
+            }
+
+            return problem is null;
+        }
+
+        private static string? CheckMayIssue(X509Certificate2 issuer, X509Certificate2 child, List<X509Certificate2> path)
+        {
+            var basic = issuer.Extensions.OfType<X509BasicConstraintsExtension>().FirstOrDefault();
+            if (basic is not { CertificateAuthority: true })
+            {
+                return "the issuer is not a certificate authority";
+            }
+
+            var usage = issuer.Extensions.OfType<X509KeyUsageExtension>().FirstOrDefault();
+            if (usage is not null && !usage.KeyUsages.HasFlag(X509KeyUsageFlags.KeyCertSign))
+            {
+                return "the issuer may not sign certificates";
+            }
+
+            // Count the authorities on the path between the leaf (its first element) and the child. The child counts too, unless it is the
+            // leaf. Certificates that an authority issued to itself do not count (RFC 5280 §6.1.4 l).
+            int authorities = path.Append(child).Skip(1).Count(c => !c.SubjectName.RawData.AsSpan().SequenceEqual(c.IssuerName.RawData));
+            return basic.HasPathLengthConstraint && authorities > basic.PathLengthConstraint
+                ? "the certificate path is longer than the issuer allows"
+                : null;
+        }
+    }
+}
+
+/// <summary>Specifies which side of a connection uses a certificate.</summary>
+internal enum CertificatePurpose
+{
+    /// <summary>The server.</summary>
+    Server,
+
+    /// <summary>The client.</summary>
+    Client,
+}

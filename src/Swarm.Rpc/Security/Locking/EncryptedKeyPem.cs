@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Text;
+using Google.Protobuf;
+
+namespace Swarm.Security;
+
+/// <summary>
+/// Reads and writes encrypted private keys as PEM text with the label <c>SWARM SEALED KEY</c>. The label shows people what the file
+/// contains.
+/// </summary>
+internal static class EncryptedKeyPem
+{
+    private const string Label = "SWARM SEALED KEY";
+    private static readonly byte[] Begin = Encoding.ASCII.GetBytes($"-----BEGIN {Label}-----");
+
+    /// <summary>Checks whether a key file contains an encrypted key.</summary>
+    /// <param name="stored">The content of the file.</param>
+    /// <returns>True if the key is encrypted.</returns>
+    public static bool IsEncrypted(ByteString stored)
+    {
+        ArgumentNullException.ThrowIfNull(stored);
+        return stored.Span.StartsWith(Begin);
+    }
+
+    /// <summary>Writes an encrypted key as PEM.</summary>
+    /// <param name="payload">The encrypted bytes.</param>
+    /// <returns>The PEM text.</returns>
+    public static ByteString Write(ReadOnlySpan<byte> payload) => ByteString.CopyFromUtf8(PemEncoding.WriteString(Label, payload) + "\n");
+
+    /// <summary>Reads an encrypted key from PEM.</summary>
+    /// <param name="stored">The PEM text.</param>
+    /// <returns>The encrypted bytes. Null if the text is incomplete or has another label.</returns>
+    public static byte[]? Read(ByteString stored)
+    {
+        string text = stored?.ToStringUtf8() ?? "";
+        return PemEncoding.TryFind(text, out PemFields fields) && text[fields.Label] == Label ? Convert.FromBase64String(text[fields.Base64Data]) : null;
+    }
+}

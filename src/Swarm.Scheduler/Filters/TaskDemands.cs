@@ -1,0 +1,89 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Scheduler;
+
+/// <summary>Reads the requirements of a task from its messages.</summary>
+internal static class TaskDemands
+{
+    /// <summary>Gets the reserved CPU, in billionths of a processor. Negative values count as 0.</summary>
+    public static long NanoCpus(ApiTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.NanoCpus ?? 0);
+
+    /// <summary>Gets the reserved memory, in bytes. Negative values count as 0.</summary>
+    public static long MemoryBytes(ApiTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.MemoryBytes ?? 0);
+
+    /// <summary>
+    /// Gets the reserved generic resources. Each kind is listed once, in the requested order. Sums cannot overflow 128 bits.
+    /// </summary>
+    public static IReadOnlyList<(string Kind, Int128 Count)> Generic(ApiTask task)
+    {
+        if (task.Spec?.Resources?.Reservations?.Generic is not { Count: > 0 } requested)
+        {
+            return [];
+        }
+
+        var demands = new List<(string Kind, Int128 Count)>(requested.Count);
+        foreach (GenericResource resource in requested)
+        {
+            if (resource.DiscreteResourceSpec is not { Value: > 0 } demand)
+            {
+                continue;
+            }
+
+            int at = demands.FindIndex(d => d.Kind == demand.Kind);
+            if (at < 0)
+            {
+                demands.Add((demand.Kind, demand.Value));
+            }
+            else
+            {
+                demands[at] = (demand.Kind, demands[at].Count + demand.Value);
+            }
+        }
+
+        return demands;
+    }
+
+    /// <summary>
+    /// Gets the host ports that the task needs. They are in the allocated endpoint, or in the endpoint spec before allocation. Port 0 is
+    /// not included: the node selects a free port for it.
+    /// </summary>
+    public static IEnumerable<(PortConfig.Types.Protocol Protocol, uint Port)> HostPorts(ApiTask task)
+    {
+        RepeatedField<PortConfig>? ports = task.Endpoint?.Ports is { Count: > 0 } allocated ? allocated : task.Endpoint?.Spec?.Ports;
+        return ports is { Count: > 0 } ? Find(ports) : [];
+
+        static IEnumerable<(PortConfig.Types.Protocol, uint)> Find(RepeatedField<PortConfig> ports)
+        {
+            foreach (PortConfig port in ports)
+            {
+                if (port.PublishMode == PortConfig.Types.PublishMode.Host && port.PublishedPort != 0)
+                {
+                    yield return (port.Protocol, port.PublishedPort);
+                }
+            }
+        }
+    }
+
+    /// <summary>Gets the service version of a task. Null if the task has no service.</summary>
+    public static ServiceVersion? VersionOf(ApiTask task) =>
+        task.ServiceId.Length > 0 && task.SpecVersion is { } version ? new ServiceVersion(task.ServiceId, version.Index) : null;
+
+    /// <summary>
+    /// Whether two versions of a task have the same requirements. Copies share their unchanged parts, so the comparison is fast.
+    /// </summary>
+    public static bool HaveSameDemands(ApiTask left, ApiTask right) =>
+        left.Slot == right.Slot
+        && left.NodeId == right.NodeId
+        && Same(left.Spec, right.Spec)
+        && Same(left.Endpoint, right.Endpoint)
+        && Same(left.LogDriver, right.LogDriver)
+        && Same(left.Networks, right.Networks);
+
+    private static bool Same(object? left, object? right) => ReferenceEquals(left, right) || Equals(left, right);
+}
+
+/// <summary>A version of a service. All its tasks have the same requirements.</summary>
+internal readonly record struct ServiceVersion(string ServiceId, ulong Version);

@@ -1,0 +1,371 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Diagnostics.CodeAnalysis;
+using Google.Protobuf.Collections;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Scheduler;
+
+/// <summary>All nodes and the resources that their tasks use. Deterministic. Not thread-safe.</summary>
+/// <remarks>
+/// Report each change of a node, a task or a cluster volume. The order of the objects does not matter. Repeated changes have no effect.
+/// </remarks>
+public sealed class NodeSet
+{
+    private readonly Dictionary<string, NodeInfo> _nodes = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Placed> _tasks = new(StringComparer.Ordinal);
+    private readonly ServiceIndex _services = new();
+    private long _groups;
+
+    /// <summary>Creates an empty set.</summary>
+    /// <param name="options">The options. Null means the defaults.</param>
+    /// <exception cref="ArgumentException">An option is out of its range.</exception>
+    public NodeSet(PlacementOptions? options = null)
+    {
+        Options = options ?? new PlacementOptions();
+        Options.Validate();
+        Failures = new FailureMemory(Options);
+        Constrained = new ConstrainedOrders(this);
+    }
+
+    /// <summary>Gets the number of nodes.</summary>
+    public int Count => Ready.Count + Unready.Count;
+
+    /// <summary>Gets the nodes. Nodes that accept new tasks are first. Then the order is by number of active tasks and by id.</summary>
+    public IEnumerable<NodeInfo> Nodes => Ready.Nodes.Concat(Unready.Nodes);
+
+    internal PlacementOptions Options { get; }
+
+    internal NodeOrder Ready { get; } = new();
+
+    internal NodeOrder Unready { get; } = new();
+
+    /// <summary>Lists of the <see cref="Ready"/> nodes that meet constraints.</summary>
+    internal ConstrainedOrders Constrained { get; }
+
+    internal FailureMemory Failures { get; }
+
+    /// <summary>The networks of all tasks that use resources of a node.</summary>
+    internal NetworkTaskCounts Networks { get; } = new();
+
+    /// <summary>The volumes of the cluster, and all tasks that use them.</summary>
+    internal VolumeSet Volumes { get; } = new();
+
+    /// <summary>The nodes that have reported a problem, ordered by id.</summary>
+    internal SortedDictionary<string, NodeInfo> WithProblem { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Finds a node.</summary>
+    /// <param name="nodeId">The id of the node.</param>
+    /// <param name="node">The node.</param>
+    /// <returns>False if the node does not exist.</returns>
+    public bool TryGetNode(string nodeId, [NotNullWhen(true)] out NodeInfo? node) =>
+        _nodes.TryGetValue(nodeId, out node) && node.IsKnown;
+
+    /// <summary>Gets whether a task uses resources of a node.</summary>
+    /// <param name="taskId">The id of the task.</param>
+    /// <returns>True from the assignment of the task until its work has ended.</returns>
+    public bool ContainsTask(string taskId) => _tasks.ContainsKey(taskId);
+
+    /// <summary>Adds or updates a node.</summary>
+    /// <param name="node">The new version of the node.</param>
+    /// <returns>The kinds of changes. <see cref="NodeChangeKinds.All"/> for a new node.</returns>
+    public NodeChange AddOrUpdateNode(Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        NodeInfo info = GetOrAdd(node.Id);
+        NodeChangeKinds kinds = info.IsKnown ? NodeDifference.Between(info.Node, node) : NodeChangeKinds.All;
+        bool wasReady = info.IsReady;
+        NetworkReach reach = info.Reach;
+        Unlist(info);
+        info.SetNode(node);
+        if (info.Reach != reach && info.HeldTasks > 0)
+        {
+            MoveNetworks(info, reach);
+        }
+
+        if (info.HasProblem)
+        {
+            WithProblem[node.Id] = info;
+        }
+        else
+        {
+            WithProblem.Remove(node.Id);
+        }
+
+        if ((kinds & NodeChangeKinds.Attributes) != NodeChangeKinds.None)
+        {
+            Constrained.UpdateSets(info);
+        }
+
+        List(info);
+        if (info.IsReady != wasReady)
+        {
+            _services.SetReady(info, info.IsReady);
+        }
+
+        return kinds == NodeChangeKinds.None ? NodeChange.None : new NodeChange(node.Id, kinds, "");
+    }
+
+    /// <summary>Removes a node. The set keeps the data of its tasks until they end, because the node can return.</summary>
+    /// <param name="nodeId">The id of the node.</param>
+    /// <returns>False if the node does not exist.</returns>
+    public bool RemoveNode(string nodeId)
+    {
+        if (!TryGetNode(nodeId, out NodeInfo? info))
+        {
+            return false;
+        }
+
+        Unlist(info);
+        if (info.IsReady)
+        {
+            _services.SetReady(info, isReady: false);
+        }
+
+        info.RemoveNode();
+        WithProblem.Remove(nodeId);
+        info.ConstraintSets = 0;
+        DropIfEmpty(info);
+        return true;
+    }
+
+    /// <summary>Adds or updates a task.</summary>
+    /// <remarks>
+    /// A task uses resources from ASSIGNED until its work has ended. <see cref="TaskStates.IsActive"/> decides whether it counts as active.
+    /// If the task failed on a known node, the set remembers this failure for some time, also after the task is removed.
+    /// </remarks>
+    /// <param name="task">The new version of the task.</param>
+    /// <param name="now">The current time. It is also the time of a failure that has no time.</param>
+    /// <returns>The resources that became free.</returns>
+    public NodeChange AddOrUpdateTask(ApiTask task, DateTimeOffset now)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        AddFailure(task, now);
+        if (task.NodeId.Length == 0 || task.ObservedState() < TaskState.Assigned || !task.HoldsResources())
+        {
+            return RemoveTask(task.Id);
+        }
+
+        bool active = task.IsActive();
+        NodeChange freed = NodeChange.None;
+        if (_tasks.TryGetValue(task.Id, out Placed? placed))
+        {
+            if (placed.Node.Id == task.NodeId && UseSameResources(placed.Task, task))
+            {
+                placed.Task = task;
+                return placed.IsActive == active ? NodeChange.None : SetActive(placed, active);
+            }
+
+            freed = RemoveTask(task.Id);
+        }
+
+        NodeInfo node = GetOrAdd(task.NodeId);
+        node.Book(task, 1);
+        Networks.Book(task, node.Reach, 1);
+        Volumes.Book(task, 1);
+        _tasks.Add(task.Id, new Placed(node, task, active));
+        if (active)
+        {
+            CountActive(node, task.ServiceId, 1);
+        }
+
+        return freed;
+    }
+
+    /// <summary>Removes a task and releases its resources.</summary>
+    /// <param name="taskId">The id of the task.</param>
+    /// <returns>The resources that became free.</returns>
+    public NodeChange RemoveTask(string taskId)
+    {
+        if (!_tasks.Remove(taskId, out Placed? placed))
+        {
+            return NodeChange.None;
+        }
+
+        placed.Node.Book(placed.Task, -1);
+        Networks.Book(placed.Task, placed.Node.Reach, -1);
+        Volumes.Book(placed.Task, -1);
+        if (placed.IsActive)
+        {
+            CountActive(placed.Node, placed.Task.ServiceId, -1);
+        }
+
+        DropIfEmpty(placed.Node);
+        NodeChangeKinds tasks = placed.IsActive ? NodeChangeKinds.ServiceTasks : NodeChangeKinds.None;
+        NodeChangeKinds freed = NodeChangeKinds.Capacity | NodeChangeKinds.HostPorts | tasks;
+        return new NodeChange(placed.Node.Id, freed, placed.Task.ServiceId);
+    }
+
+    /// <summary>Adds or updates a cluster volume. Tasks that need a volume are placed only if the set contains it.</summary>
+    /// <param name="volume">The new version of the volume.</param>
+    public void AddOrUpdateVolume(Volume volume)
+    {
+        ArgumentNullException.ThrowIfNull(volume);
+        Volumes.AddOrUpdate(volume);
+    }
+
+    /// <summary>Removes a cluster volume.</summary>
+    /// <param name="volumeId">The id of the volume.</param>
+    public void RemoveVolume(string volumeId) => Volumes.Remove(volumeId);
+
+    /// <summary>Gets the ready nodes with active tasks of a service.</summary>
+    internal ServiceNodes NodesOf(string serviceId) => _services.NodesOf(serviceId);
+
+    /// <summary>Gets a number for a group of tasks that is placed now. See <see cref="NodeInfo.LastGroup"/>.</summary>
+    internal long NextGroupNumber() => ++_groups;
+
+    private void AddFailure(ApiTask task, DateTimeOffset now)
+    {
+        if (!TryGetNode(task.NodeId, out NodeInfo? node)
+            || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
+            || TaskDemands.VersionOf(task) is not { } version)
+        {
+            return;
+        }
+
+        // Prefer the manager's time, because the clock of the agent can be wrong.
+        Timestamp? stamp = task.Status.AppliedAt ?? task.Status.Timestamp;
+        DateTimeOffset at = stamp.ToTime() ?? now;
+        Failures.Add(node, version, task.Id, at < now ? at : now, now);
+    }
+
+    private static bool UseSameResources(ApiTask held, ApiTask task) =>
+        ReferenceEquals(held, task)
+        || ((ReferenceEquals(held.Spec, task.Spec) || Equals(held.Spec?.Resources, task.Spec?.Resources))
+            && (ReferenceEquals(held.AssignedGenericResources, task.AssignedGenericResources)
+                || held.AssignedGenericResources.Equals(task.AssignedGenericResources))
+            && (ReferenceEquals(held.Endpoint, task.Endpoint) || Equals(held.Endpoint, task.Endpoint))
+            && (ReferenceEquals(held.Networks, task.Networks) || held.Networks.Equals(task.Networks))
+            && (ReferenceEquals(held.Volumes, task.Volumes) || held.Volumes.Equals(task.Volumes))
+            && held.ServiceId == task.ServiceId);
+
+    // A task that must stop keeps its resources until its work has ended.
+    private NodeChange SetActive(Placed placed, bool isActive)
+    {
+        placed.IsActive = isActive;
+        CountActive(placed.Node, placed.Task.ServiceId, isActive ? 1 : -1);
+        return isActive ? NodeChange.None : new NodeChange(placed.Node.Id, NodeChangeKinds.ServiceTasks, placed.Task.ServiceId);
+    }
+
+    private void CountActive(NodeInfo node, string serviceId, int sign)
+    {
+        Unlist(node);
+        node.CountActive(serviceId, sign);
+        List(node);
+        if (node.IsReady && serviceId.Length > 0)
+        {
+            int tasks = node.ActiveTasksOf(serviceId);
+            _services.Move(serviceId, node, tasks - sign, tasks);
+        }
+    }
+
+    // This is rare: a node described itself for the first time, or started with other settings.
+    private void MoveNetworks(NodeInfo node, NetworkReach from)
+    {
+        foreach (Placed placed in _tasks.Values.Where(p => p.Node == node))
+        {
+            Networks.Book(placed.Task, from, -1);
+            Networks.Book(placed.Task, node.Reach, 1);
+        }
+    }
+
+    private NodeInfo GetOrAdd(string nodeId)
+    {
+        if (!_nodes.TryGetValue(nodeId, out NodeInfo? info))
+        {
+            _nodes.Add(nodeId, info = new NodeInfo(nodeId, Networks, Volumes));
+        }
+
+        return info;
+    }
+
+    private void DropIfEmpty(NodeInfo node)
+    {
+        if (!node.IsKnown && node.HeldTasks == 0)
+        {
+            _nodes.Remove(node.Id);
+        }
+    }
+
+    private void List(NodeInfo node)
+    {
+        if (node.IsKnown)
+        {
+            (node.IsReady ? Ready : Unready).Add(node);
+            if (node.IsReady)
+            {
+                Constrained.Add(node);
+            }
+        }
+    }
+
+    private void Unlist(NodeInfo node)
+    {
+        if (node.IsKnown)
+        {
+            (node.IsReady ? Ready : Unready).Remove(node);
+            if (node.IsReady)
+            {
+                Constrained.Remove(node);
+            }
+        }
+    }
+
+    private sealed class Placed(NodeInfo node, ApiTask task, bool isActive)
+    {
+        public NodeInfo Node { get; } = node;
+
+        public bool IsActive { get; set; } = isActive;
+
+        public ApiTask Task { get; set; } = task;
+    }
+}
+
+/// <summary>Compares two versions of a node.</summary>
+internal static class NodeDifference
+{
+    public static NodeChangeKinds Between(Node old, Node now)
+    {
+        if (ReferenceEquals(old, now))
+        {
+            return NodeChangeKinds.None;
+        }
+
+        NodeChangeKinds kinds = NodeChangeKinds.None;
+        if (old.Status?.State != now.Status?.State || old.Spec?.Availability != now.Spec?.Availability)
+        {
+            kinds |= NodeChangeKinds.Readiness;
+        }
+
+        NodeDescription? before = old.Description;
+        NodeDescription? after = now.Description;
+        if (!ReferenceEquals(before, after))
+        {
+            kinds |= Equals(before?.Resources, after?.Resources) ? NodeChangeKinds.None : NodeChangeKinds.Capacity;
+            kinds |= SamePlugins(before?.Engine, after?.Engine) && SameVolumePlugins(before, after)
+                ? NodeChangeKinds.None : NodeChangeKinds.Plugins;
+        }
+
+        return SameAttributes(old, now) ? kinds : kinds | NodeChangeKinds.Attributes;
+    }
+
+    private static bool SamePlugins(EngineDescription? before, EngineDescription? after) =>
+        ReferenceEquals(before, after) || (before is not null && after is not null && before.Plugins.Equals(after.Plugins));
+
+    private static bool SameVolumePlugins(NodeDescription? before, NodeDescription? after) =>
+        before is not null && after is not null ? before.CsiInfo.Equals(after.CsiInfo) : (before ?? after)!.CsiInfo.Count == 0;
+
+    private static bool SameAttributes(Node old, Node now) =>
+        old.Role == now.Role
+        && old.Status?.Addr == now.Status?.Addr
+        && old.Description?.Hostname == now.Description?.Hostname
+        && Equals(old.Description?.Platform, now.Description?.Platform)
+        && SameLabels(old.Spec?.Annotations?.Labels, now.Spec?.Annotations?.Labels)
+        && SameLabels(old.Description?.Engine?.Labels, now.Description?.Engine?.Labels);
+
+    private static bool SameLabels(MapField<string, string>? before, MapField<string, string>? after) =>
+        ReferenceEquals(before, after) || Equals(before, after) || ((before?.Count ?? 0) == 0 && (after?.Count ?? 0) == 0);
+}
