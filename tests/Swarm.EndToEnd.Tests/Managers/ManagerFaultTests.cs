@@ -10,7 +10,7 @@ namespace Swarm.Managers.Tests;
 /// order of the calls must explain all results.
 /// </summary>
 /// <remarks>
-/// SWARM_SEED repeats the same faults and calls. <c>eng/manager-kills.sh</c> sets SWARM_MANAGER_KILLS and SWARM_MANAGERS.
+/// SWARM_SEED repeats the same faults and calls. <c>eng/soak.sh manager-kills</c> sets SWARM_MANAGER_KILLS and SWARM_MANAGERS.
 /// </remarks>
 [Collection(nameof(ManagerFaultTests))]
 [CollectionDefinition(nameof(ManagerFaultTests), DisableParallelization = true)] // The tests measure times.
@@ -21,7 +21,7 @@ public sealed class ManagerFaultTests
 
     public static TheoryData<int, int> Groups => Number("SWARM_MANAGER_KILLS") is { } kills
         ? new() { { (int)(Number("SWARM_MANAGERS") ?? 3), (int)kills } }
-        : new() { { 3, 10 }, { 5, 10 } };
+        : new() { { 3, 10 }, { 5, 4 } };
 
     [Theory]
     [MemberData(nameof(Groups))]

@@ -5,7 +5,7 @@ using Swarm.Api;
 namespace Swarm.Hosting.Tests.Life;
 
 /// <summary>
-/// Runs complete nodes through random commands and faults. <c>eng/simulate-managers.sh</c> runs any number of seeds, and can repeat one.
+/// Runs complete nodes through random commands and faults. <c>eng/simulate.sh managers</c> runs any number of seeds, and can repeat one.
 /// </summary>
 public sealed class SimulatedManagersTests
 {
@@ -20,7 +20,7 @@ public sealed class SimulatedManagersTests
     public void RandomScenarios_EndAsCommandedLast()
     {
         ulong first = ulong.Parse(First ?? "1", CultureInfo.InvariantCulture);
-        int count = Count is null ? DefaultSeeds : int.Parse(Count, CultureInfo.InvariantCulture);
+        int count = Count is null ? TestSeeds.Of(DefaultSeeds) : int.Parse(Count, CultureInfo.InvariantCulture);
         if (count == 1)
         {
             Replay(Actions is null ? new SimulatedScenario(first) : new SimulatedScenario(first, ParseActions(Actions)));

@@ -6,7 +6,7 @@ using Xunit.Sdk;
 namespace Swarm.Testing.Tests.Histories;
 
 /// <summary>
-/// Runs all operations in random order on simulated clusters. <c>eng/simulate-histories.sh</c> runs any number of seeds, and can repeat
+/// Runs all operations in random order on simulated clusters. <c>eng/simulate.sh histories</c> runs any number of seeds, and can repeat
 /// one.
 /// </summary>
 public sealed class RandomHistoryTests
@@ -23,7 +23,7 @@ public sealed class RandomHistoryTests
     public void AllOperations_InRandomOrder_KeepAllRules()
     {
         ulong first = ulong.Parse(First ?? "1", CultureInfo.InvariantCulture);
-        int count = int.Parse(Count ?? $"{DefaultSeeds}", CultureInfo.InvariantCulture);
+        int count = int.Parse(Count ?? $"{TestSeeds.Of(DefaultSeeds)}", CultureInfo.InvariantCulture);
         int steps = int.Parse(Steps ?? $"{DefaultSteps}", CultureInfo.InvariantCulture);
         var failures = new List<string>();
         var counts = new SortedDictionary<string, int>(StringComparer.Ordinal);
