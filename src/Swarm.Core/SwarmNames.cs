@@ -14,13 +14,11 @@ internal static class SwarmNames
     /// <remarks>
     /// A name has letters, digits, '-' and '_', and at most 63 characters. The first and the last character are a letter or a digit.
     /// </remarks>
-    /// <param name="name">The text.</param>
     /// <returns>True if the name is valid.</returns>
     public static bool IsServiceName(ReadOnlySpan<char> name) => IsName(name, MaxServiceName, allowDot: false);
 
     /// <summary>Gets whether a text is a valid name of a secret or config.</summary>
     /// <remarks>The rules are the same as for services. In addition, '.' is allowed, and the maximum length is 64 characters.</remarks>
-    /// <param name="name">The text.</param>
     /// <returns>True if the name is valid.</returns>
     public static bool IsSecretName(ReadOnlySpan<char> name) => IsName(name, MaxSecretName, allowDot: true);
 

@@ -117,6 +117,4 @@ internal sealed record PlacementPluginRegistration(Func<IServiceProvider, IPlace
 internal sealed record SecretDriverRegistration(string Name, Func<IServiceProvider, ISecretDriver> Create);
 
 /// <summary>A storage plugin that the host program has registered.</summary>
-/// <param name="Name">The name of the plugin.</param>
-/// <param name="Socket">The path of its socket.</param>
 internal sealed record VolumePluginRegistration(string Name, string Socket);

@@ -106,7 +106,6 @@ internal sealed class NodeContext
     }
 
     /// <summary>Saves the addresses with which the node enters a cluster, so that a restart does not change them.</summary>
-    /// <param name="options">The options for this cluster.</param>
     /// <exception cref="SwarmException">The addresses cannot be saved.</exception>
     public void SaveAddresses(SwarmNodeOptions options)
     {

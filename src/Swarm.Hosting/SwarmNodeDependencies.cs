@@ -30,7 +30,7 @@ public sealed class SwarmNodeDependencies
     public INodeTransport Transport { get; init; } = new KestrelNodeTransport();
 
     /// <summary>Gets the issuer of keys and certificates. Default: real cryptography with random numbers of the operating system.</summary>
-    public ICertificateIssuer Issuer { get; init; } = new OperatingSystemCertificateIssuer();
+    public CertificateIssuer Issuer { get; init; } = new OperatingSystemCertificateIssuer();
 
     /// <summary>Gets the factory for mailboxes, with the clock. Default: the thread pool and the system clock.</summary>
     public IMailboxFactory Mailboxes { get; init; } = new ThreadPoolMailboxFactory();

@@ -41,11 +41,11 @@ public static class SwarmServiceCollectionExtensions
             services.TryAddSingleton(TimeProvider.System);
             services.TryAddSingleton<IMailboxFactory>(s => new ThreadPoolMailboxFactory(s.GetRequiredService<TimeProvider>()));
             services.TryAddSingleton<IIdGenerator>(SystemIdGenerator.Instance);
-            services.TryAddSingleton<ICertificateIssuer>(_ => new OperatingSystemCertificateIssuer());
+            services.TryAddSingleton<CertificateIssuer>(_ => new OperatingSystemCertificateIssuer());
             services.AddSingleton(s => new LimitedLoggerFactory(s.GetRequiredService<ILoggerFactory>(), s.GetRequiredService<TimeProvider>()));
             services.TryAddSingleton<INodeTransport>(s => new KestrelNodeTransport(loggers: s.GetRequiredService<LimitedLoggerFactory>()));
             services.TryAddSingleton(s => new NodeStateDirectory(
-                s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StateDirectory, s.GetRequiredService<ICertificateIssuer>()));
+                s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StateDirectory, s.GetRequiredService<CertificateIssuer>()));
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
             services.TryAddSingleton<ITaskStateStore>(s => new SqliteTaskStateStore(
                 s.GetRequiredService<NodeStateDirectory>().File("tasks.db"), s.GetRequiredService<IMailboxFactory>(),
@@ -90,7 +90,7 @@ public static class SwarmServiceCollectionExtensions
             Identity = identity,
             Tasks = services.GetRequiredService<ITaskStateStore>(),
             Transport = services.GetRequiredService<INodeTransport>(),
-            Issuer = services.GetRequiredService<ICertificateIssuer>(),
+            Issuer = services.GetRequiredService<CertificateIssuer>(),
             Mailboxes = services.GetRequiredService<IMailboxFactory>(),
             Ids = services.GetRequiredService<IIdGenerator>(),
             Loggers = services.GetRequiredService<LimitedLoggerFactory>(),

@@ -113,7 +113,7 @@ public sealed class ClusterBootstrap
     /// <param name="ids">Creates the ids of the cluster and the node.</param>
     /// <param name="time">The clock for the validity of certificates.</param>
     /// <returns>The data that the first manager needs.</returns>
-    public static ClusterBootstrap Create(ICertificateIssuer issuer, IIdGenerator ids, TimeProvider time)
+    public static ClusterBootstrap Create(CertificateIssuer issuer, IIdGenerator ids, TimeProvider time)
     {
         ArgumentNullException.ThrowIfNull(ids);
         ArgumentNullException.ThrowIfNull(time);

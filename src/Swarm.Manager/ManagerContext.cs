@@ -37,7 +37,6 @@ internal sealed class StartStopList : IAsyncDisposable
     /// <param name="stop">Stops the item, also if it was not started.</param>
     public void Add(Action start, Func<ValueTask> stop) => _items.Add((start, stop));
 
-    /// <summary>Adds an item, and returns it.</summary>
     public T Add<T>(T item)
         where T : IStartable
     {
@@ -47,7 +46,6 @@ internal sealed class StartStopList : IAsyncDisposable
 
     public void Start() => _items.ForEach(static item => item.Start());
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         foreach ((_, Func<ValueTask> stop) in _items)

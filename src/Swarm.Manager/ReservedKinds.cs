@@ -17,11 +17,9 @@ internal static class ReservedKinds
 
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
     /// <param name="kind">The kind. Upper and lower case do not matter.</param>
-    /// <returns>True for a reserved kind.</returns>
     public static bool Contains(string kind) => Kinds.Contains(kind, StringComparer.OrdinalIgnoreCase);
 
     /// <summary>Checks whether an object belongs to a reserved kind.</summary>
-    /// <param name="o">The object.</param>
     /// <returns>True for the extension that defines the kind, and for its resources.</returns>
     public static bool Contains(IStoreObject o) => Contains(o is Resource resource ? resource.Kind : o is Extension ? o.Name : "");
 }

@@ -29,7 +29,7 @@ public sealed class SwarmManager : IAsyncDisposable
     private readonly DispatcherService _dispatcher;
     private readonly NetworksService _networks;
     private readonly IManagerGroup _group;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly Mailbox _mailbox;
     private readonly HealthService _health = new();
     private readonly CancellationTokenSource _stopping = new();
@@ -59,7 +59,7 @@ public sealed class SwarmManager : IAsyncDisposable
         ClusterBootstrap? bootstrap,
         IMailboxFactory mailboxes,
         IIdGenerator ids,
-        ICertificateIssuer issuer,
+        CertificateIssuer issuer,
         ulong seed,
         ILoggerFactory? loggers = null)
     {

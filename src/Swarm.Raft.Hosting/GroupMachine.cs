@@ -38,7 +38,6 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         }
     }
 
-    /// <inheritdoc/>
     public object? Apply(in LogEntry entry)
     {
         lock (_gate)
@@ -50,7 +49,6 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         }
     }
 
-    /// <inheritdoc/>
     public void MembersChanged(in LogEntry entry, ConfState members)
     {
         _addresses = _addresses.Apply(entry, members);
@@ -62,7 +60,6 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         membersChanged();
     }
 
-    /// <inheritdoc/>
     public void Snapshot(Action<IRaftSnapshotSource> captured)
     {
         RaftAddresses addresses = _addresses;
@@ -72,7 +69,6 @@ internal sealed class GroupMachine(IRaftStateMachine machine, Action membersChan
         }
     }
 
-    /// <inheritdoc/>
     public void Restore(SnapshotMetadata snapshot, Stream content)
     {
         _addresses = RaftAddresses.Read(content);

@@ -29,7 +29,6 @@ internal sealed class DockerEngineConnector
     public Uri Endpoint { get; }
 
     /// <summary>Checks whether an address has a supported form.</summary>
-    /// <param name="endpoint">The address.</param>
     /// <returns>True for <c>unix:///path</c>, <c>tcp://host:port</c>, <c>http://host:port</c> and <c>https://host:port</c>.</returns>
     public static bool IsSupported(Uri endpoint)
     {

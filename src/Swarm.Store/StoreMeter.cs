@@ -45,7 +45,6 @@ internal static class StoreMeter
 }
 
 /// <summary>Measures the controllers of a writer. Used only in the mailbox of the writer.</summary>
-/// <param name="time">The clock.</param>
 internal sealed class ControllerMeter(TimeProvider time) : IControllerObserver
 {
     private long? _started;

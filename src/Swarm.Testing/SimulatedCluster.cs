@@ -31,7 +31,7 @@ public sealed class SimulatedCluster
     private readonly List<SimulatedClusterNode> _nodes = [];
     private readonly InMemoryNetwork _rpcNetwork;
     private readonly SeededRandom _seeds;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly Mailbox _operator;
     private readonly Mailbox _supervisor;
 

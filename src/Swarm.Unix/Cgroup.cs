@@ -22,7 +22,6 @@ internal sealed class Cgroup(string path)
         OperatingSystem.IsLinux() ? new[] { "/sys/fs/cgroup", "/sys/fs/cgroup/unified" }.FirstOrDefault(IsCgroup) : null;
 
     /// <summary>Checks whether a directory is a cgroup.</summary>
-    /// <param name="directory">The directory.</param>
     /// <returns>True if the directory exists and is in a cgroup v2 hierarchy.</returns>
     public static bool IsCgroup(string directory) => LibC.FileSystemType(directory) == Linux.CGROUP2_SUPER_MAGIC;
 
@@ -59,7 +58,6 @@ internal sealed class Cgroup(string path)
     }
 
     /// <summary>Moves a process to this cgroup. Its later child processes also belong to the cgroup.</summary>
-    /// <param name="processId">The id of the process.</param>
     /// <exception cref="IOException">The process does not exist, or cannot be moved.</exception>
     /// <exception cref="UnauthorizedAccessException">This program has no permission.</exception>
     public void Add(int processId) => Set(ProcessesFile, processId.ToString(CultureInfo.InvariantCulture));

@@ -29,7 +29,6 @@ internal static class SocketCopies
     }
 
     /// <summary>Lets all copies lead to a new socket. Call it when the new socket accepts connections.</summary>
-    /// <param name="socket">The path of the socket.</param>
     public static void Renew(string socket)
     {
         foreach (string name in GetNames(socket))
@@ -42,8 +41,6 @@ internal static class SocketCopies
     }
 
     /// <summary>Deletes a copy. Does nothing if it does not exist.</summary>
-    /// <param name="socket">The path of the socket.</param>
-    /// <param name="name">The name of the copy.</param>
     /// <exception cref="IOException">The copy cannot be deleted.</exception>
     public static void Delete(string socket, string name)
     {
@@ -55,8 +52,6 @@ internal static class SocketCopies
         }
     }
 
-    /// <summary>Gets the names of all copies.</summary>
-    /// <param name="socket">The path of the socket.</param>
     public static string[] GetNames(string socket) =>
         Directory.Exists(FolderOf(socket)) ? [.. Directory.GetFiles(FolderOf(socket)).Select(static f => Path.GetFileName(f))] : [];
 

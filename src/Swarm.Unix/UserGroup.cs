@@ -7,7 +7,6 @@ internal static class UserGroup
     private const int BufferBytes = 64 * 1024;
 
     /// <summary>Finds a group.</summary>
-    /// <param name="name">The name of the group.</param>
     /// <returns>The group id. Null if there is no such group.</returns>
     public static unsafe uint? Find(string name)
     {
@@ -21,7 +20,6 @@ internal static class UserGroup
     }
 
     /// <summary>Whether there is a group with this id.</summary>
-    /// <param name="id">The group id.</param>
     public static unsafe bool Exists(uint id)
     {
         byte[] buffer = new byte[BufferBytes];
@@ -34,8 +32,6 @@ internal static class UserGroup
     }
 
     /// <summary>Sets the group of a file. Does not follow a symbolic link.</summary>
-    /// <param name="path">The path of the file.</param>
-    /// <param name="group">The group id.</param>
     /// <exception cref="IOException">The file does not exist, or this program may not give it to the group.</exception>
     public static void SetGroup(string path, uint group)
     {

@@ -117,6 +117,25 @@ public sealed partial class TidyTests
             .Where(f => File.ReadAllText(f) is var project
                 && (project.Contains("<IsPackable>", StringComparison.Ordinal) || !project.Contains("<Description>", StringComparison.Ordinal))));
 
+    // Swarm.Api has no list. Its hand-written files have fewer than 50 members.
+    [Fact]
+    public void PublicMembers_AreFew() => Assert.InRange(
+        RepositoryRoot.Files("src", "PublicAPI.*.txt").SelectMany(File.ReadLines).Count(l => !l.StartsWith('#')), 1, 5_000 - 50);
+
+    [Theory]
+    [InlineData("src", "*.csproj", 22)]
+    [InlineData("tests", "*.csproj", 28)]
+    [InlineData("eng", "*.sh", 25)]
+    public void ProjectsAndScripts_AreFew(string folder, string pattern, int max) =>
+        Assert.InRange(RepositoryRoot.Files(folder, pattern).Count(), 1, max);
+
+    [Fact]
+    public void Samples_UseOnlyPublicMembers() => AssertNone(
+        from sample in RepositoryRoot.Files("samples", "*.csproj").Select(Path.GetFileNameWithoutExtension)
+        from package in RepositoryRoot.Files("src", "*.csproj")
+        where File.ReadAllText(package).Contains($"<InternalsVisibleTo Include=\"{sample}\"", StringComparison.Ordinal)
+        select $"{RepositoryRoot.Relative(package)} shows its internal members to {sample}");
+
     [Fact]
     public void Solution_HoldsEveryProject()
     {

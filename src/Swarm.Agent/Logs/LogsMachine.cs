@@ -59,7 +59,6 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 
     /// <summary>Adds a new task of this node to the subscriptions that follow the logs.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> TaskAdded(ApiTask task)
     {
@@ -75,7 +74,6 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 
     /// <summary>Removes a task that is no longer on this node.</summary>
-    /// <param name="taskId">The task.</param>
     internal void TaskRemoved(string taskId)
     {
         foreach (Subscription subscription in _subscriptions.Values)
@@ -85,7 +83,6 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 
     /// <summary>Ends the readers of a rejected task. It never ran, so it has no output, and executors do not report an end.</summary>
-    /// <param name="taskId">The task.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> TaskRejected(string taskId)
     {
@@ -145,8 +142,6 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 
     /// <summary>Processes the end of a reader: the output of the task ended, or reading failed.</summary>
-    /// <param name="subscriptionId">The subscription.</param>
-    /// <param name="taskId">The task.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> ReaderEnded(string subscriptionId, string taskId)
     {
@@ -159,7 +154,6 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 
     /// <summary>The message in flight was sent.</summary>
-    /// <param name="subscriptionId">The subscription.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Sent(string subscriptionId)
     {
@@ -181,7 +175,6 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     }
 
     /// <summary>Removes a subscription after its stream failed. The manager can create a new one.</summary>
-    /// <param name="subscriptionId">The subscription.</param>
     /// <returns>The actions to execute, in order.</returns>
     internal IReadOnlyList<LogsOutput> Failed(string subscriptionId)
     {

@@ -13,7 +13,6 @@ namespace Swarm.Agent;
 internal interface INodeNetworks : ITaskNetworks
 {
     /// <summary>Describes what the networks add to the node: the drivers, and the address for traffic between tasks.</summary>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A new description object.</returns>
     Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default);
 
@@ -60,7 +59,6 @@ internal interface INodeNetworks : ITaskNetworks
     /// Removes all networks from the machine. Called after the node has left its cluster and its tasks have ended. Errors must not prevent
     /// that the node leaves.
     /// </summary>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>Completes when the networks are removed. By default, this method does nothing.</returns>
     Task ClearAsync(CancellationToken cancellationToken = default) => Task.CompletedTask;
 

@@ -72,10 +72,8 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
     /// <returns>One line for each error: what happened, then what to do. Empty if everything works.</returns>
     public IReadOnlyList<string> GetFailures() => _machine?.GetFailures() ?? [_support.Problem];
 
-    /// <inheritdoc/>
     public IAttachableNetworks? Attachable => _machine?.Containers.Attachable;
 
-    /// <inheritdoc/>
     public Task<NodeDescription> DescribeAsync(CancellationToken cancellationToken = default)
     {
         var engine = new EngineDescription
@@ -95,24 +93,20 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         return Task.FromResult(new NodeDescription { Engine = engine });
     }
 
-    /// <inheritdoc/>
     public void WatchDescription(Action onChanged) => _machine?.Ports.Watch(onChanged);
 
-    /// <inheritdoc/>
     public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(node);
         return _machine?.ConfigureAsync(node, cancellationToken) ?? Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public Task SetKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(keys);
         return _machine?.SetKeysAsync(keys, cancellationToken) ?? Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public Task SetManagersAsync(IReadOnlyList<string> addresses, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(addresses);
@@ -120,7 +114,6 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public Task ReconcileAsync(IReadOnlyCollection<string>? knownTaskIds, CancellationToken cancellationToken = default)
     {
         if (_machine is not null)
@@ -133,10 +126,8 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    /// <inheritdoc/>
     public Task ClearAsync(CancellationToken cancellationToken = default) => _machine?.ClearAsync(cancellationToken) ?? Task.CompletedTask;
 
-    /// <inheritdoc/>
     public async Task FollowAsync(CallInvoker manager, string sessionId, CancellationToken closed)
     {
         ArgumentNullException.ThrowIfNull(manager);
@@ -151,19 +142,15 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) ? await GetMachine(task).Tasks.CreateNamespaceAsync(task, cancellationToken) : null;
 
-    /// <inheritdoc/>
     public async Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) ? await GetMachine(task).Containers.GetNetworksAsync(task, cancellationToken) : [];
 
-    /// <inheritdoc/>
     public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) && _machine is not null ? _machine.Tasks.DrainAsync(task.Id, cancellationToken) : Task.CompletedTask;
 
-    /// <inheritdoc/>
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(taskId);

@@ -18,8 +18,6 @@ internal sealed partial class RequestFollower(
     private const int MaxRetryFactor = 16;
 
     /// <summary>Reads the requests until the session ends. Errors do not end the session.</summary>
-    /// <param name="connection">The connection of the session.</param>
-    /// <param name="manager">The address of the manager.</param>
     internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosed(connection, manager));
 
     private async void FollowUntilClosed(SessionConnection connection, string manager)

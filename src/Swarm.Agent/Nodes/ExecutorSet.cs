@@ -98,7 +98,6 @@ internal sealed partial class ExecutorSet(
         [.. _entries.Select(entry => ReconcileAsync(entry, knownTaskIds, stopping))], options.RpcTimeout, mailbox.Time);
 
     /// <summary>Gets whether an executor can get tasks. False while it removes old tasks, because it could also remove new ones.</summary>
-    /// <param name="executor">The executor.</param>
     internal bool IsReady(IExecutor executor) => !_reconciling.Contains(executor.RuntimeName);
 
     /// <summary>

@@ -44,7 +44,6 @@ internal enum SessionPart
     /// <summary>The session stream.</summary>
     Session,
 
-    /// <summary>A heartbeat.</summary>
     Heartbeat,
 
     /// <summary>The stream of log subscriptions.</summary>

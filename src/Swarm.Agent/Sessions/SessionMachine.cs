@@ -53,7 +53,6 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     /// <summary>The time of the next <see cref="SessionInput.Ticked"/>. Null if no timer is needed.</summary>
     internal DateTimeOffset? NextDue => Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
 
-    /// <summary>True if a session is open.</summary>
     internal bool IsOpen => _phase == Phase.Open;
 
     /// <summary>The id of the current or previous session. Empty if there was none.</summary>

@@ -18,7 +18,6 @@ internal abstract record SessionOutput
     /// <summary>Cancel all calls of the attempt and close its connection.</summary>
     internal sealed record Close(int Epoch) : SessionOutput;
 
-    /// <summary>Send a heartbeat.</summary>
     internal sealed record SendHeartbeat(int Epoch, string SessionId) : SessionOutput;
 
     /// <summary>Open the stream of log subscriptions.</summary>
@@ -36,7 +35,6 @@ internal abstract record SessionOutput
     /// <summary>The node object has changed.</summary>
     internal sealed record NodeChanged(Node Node) : SessionOutput;
 
-    /// <summary>The list of managers has changed.</summary>
     internal sealed record ManagersChanged(IReadOnlyList<WeightedPeer> Managers) : SessionOutput;
 
     /// <summary>The root certificates have changed.</summary>

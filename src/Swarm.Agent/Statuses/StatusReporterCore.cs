@@ -35,7 +35,6 @@ internal sealed class StatusReporterCore(int maxBatch)
     }
 
     /// <summary>Removes a task that is no longer assigned. Its status is not reported any longer.</summary>
-    /// <param name="taskId">The task.</param>
     internal void Remove(string taskId)
     {
         _latest.Remove(taskId);

@@ -137,8 +137,6 @@ internal sealed class TaskManagerCore
     /// Decides whether to cancel the operation in progress. A request to stop cancels every operation except the stop itself. A pending
     /// write or update cancels <see cref="TaskOperation.Wait"/>. The task keeps running, and the wait starts again afterwards.
     /// </summary>
-    /// <param name="current">The operation in progress.</param>
-    /// <returns>True to cancel it.</returns>
     internal bool ShouldCancel(TaskOperation current) =>
         (current == TaskOperation.Wait && (_savePending || _updatePending))
         || (Desired > TaskState.Complete && current is TaskOperation.Prepare or TaskOperation.Start or TaskOperation.Wait)
@@ -166,7 +164,6 @@ internal sealed class TaskManagerCore
     internal void DependenciesReceived() => _needsDependencies = false;
 
     /// <summary>The manager assigned the task again or changed it.</summary>
-    /// <param name="task">The task.</param>
     internal void Assign(ApiTask task)
     {
         if (IsUnassigned)
@@ -209,7 +206,6 @@ internal sealed class TaskManagerCore
     }
 
     /// <summary>Gets whether a task uses the networks of the cluster. Networks without addresses exist on each node separately.</summary>
-    /// <param name="task">The task.</param>
     internal static bool HasNetworks(ApiTask task) =>
         task.Networks.Count > 0 && task.Networks.Any(static network => network.Addresses.Count > 0);
 
@@ -250,7 +246,6 @@ internal sealed class TaskManagerCore
     internal void Abandon() => _isAbandoned = true;
 
     /// <summary>The controller reported a change of its container or ports.</summary>
-    /// <param name="runtimeStatus">The new values.</param>
     internal void Observe(TaskRuntimeStatus runtimeStatus)
     {
         if (_status.State is TaskState.Starting or TaskState.Running)
@@ -294,7 +289,6 @@ internal sealed class TaskManagerCore
     internal void Updated() => _updatePending = false;
 
     /// <summary>The value of a <see cref="TaskStepKind.Save"/> step is on disk.</summary>
-    /// <param name="saved">The value.</param>
     internal void Saved(StoredTask saved)
     {
         SavedStatus = saved.Status ?? SavedStatus;
@@ -320,7 +314,6 @@ internal sealed class TaskManagerCore
     internal ApiTask? AssignedAgain => _reassigned;
 
     /// <summary>Gets the next step.</summary>
-    /// <param name="now">The time.</param>
     /// <returns>The step. Call this method again after the step.</returns>
     internal TaskStep Next(DateTimeOffset now)
     {

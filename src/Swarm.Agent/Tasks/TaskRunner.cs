@@ -84,7 +84,6 @@ internal sealed class TaskRunner
     internal void Start() => Completion = RunAsync();
 
     /// <summary>Applies a change to the state machine and wakes the loop.</summary>
-    /// <param name="change">The change.</param>
     internal void Update(Action<TaskManagerCore> change)
     {
         change(_core);

@@ -80,14 +80,11 @@ internal sealed partial class TaskSet
         [.. _runners.Values.Select(static runner => new StoredTask(runner.Core.Task, runner.Core.Status, !runner.Core.IsUnassigned))];
 
     /// <summary>Waits until a task has its controller, or until it is certain that the task gets none.</summary>
-    /// <param name="taskId">The task.</param>
     /// <returns>Completes when the executor is ready. Already completed if the task is unknown.</returns>
     internal Task WhenControllerDecidedAsync(string taskId) =>
         _runners.GetValueOrDefault(taskId)?.ControllerDecided ?? Task.CompletedTask;
 
     /// <summary>Gets the source of the log lines of a task. First call <see cref="WhenControllerDecidedAsync"/>.</summary>
-    /// <param name="taskId">The task.</param>
-    /// <param name="executorMailbox">The mailbox for all calls to the source.</param>
     /// <returns>The source. Null if the task is unknown or keeps no output.</returns>
     internal ITaskLogSource? LogSource(string taskId, out Mailbox? executorMailbox)
     {
@@ -97,17 +94,14 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>Gets whether the work of a task has ended, or the task is unknown.</summary>
-    /// <param name="taskId">The task.</param>
     /// <returns>True if the task writes no further output.</returns>
     internal bool HasEnded(string taskId) => _runners.GetValueOrDefault(taskId)?.Core.HasEnded != false;
 
     /// <summary>Gets whether a task can have files of a cluster volume open.</summary>
-    /// <param name="volumeId">The id of the volume.</param>
     internal bool IsUsingVolume(string volumeId) => _runners.Values.Any(runner =>
         runner.Core.Status.State is TaskState.Starting or TaskState.Running && runner.Core.Task.GetVolumes().Any(v => v.Id == volumeId));
 
     /// <summary>Adds the tasks from the state store after a restart.</summary>
-    /// <param name="stored">The tasks from the store.</param>
     internal void Restore(IReadOnlyList<StoredTask> stored)
     {
         foreach (StoredTask task in stored)
@@ -121,7 +115,6 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>The manager assigned a task or changed it.</summary>
-    /// <param name="task">The task.</param>
     internal void Put(ApiTask task)
     {
         if (_runners.TryGetValue(task.Id, out TaskRunner? runner))
@@ -138,7 +131,6 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>The manager removed the assignment of a task.</summary>
-    /// <param name="taskId">The task.</param>
     internal void Unassign(string taskId)
     {
         if (_runners.TryGetValue(taskId, out TaskRunner? runner))

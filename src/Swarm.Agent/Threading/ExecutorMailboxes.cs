@@ -18,7 +18,6 @@ internal sealed class ExecutorMailboxes
     }
 
     /// <summary>Selects the mailbox for all calls of one task, or of one executor. They are distributed evenly.</summary>
-    /// <returns>The mailbox.</returns>
     internal Mailbox Next()
     {
         _next = (_next + 1) % _mailboxes.Length;

@@ -5,7 +5,6 @@ namespace Swarm.Agent.Threading;
 /// Reads a value from a plugin that can respond late or never. If a read does not end in time, the previous value is used. The read
 /// continues, and a later call uses its result. So there is at most one read at a time. Use it only in one mailbox, without parallel calls.
 /// </summary>
-/// <typeparam name="T">The type of the value.</typeparam>
 /// <param name="read">Reads the value. Must be an async method that runs in this mailbox and handles its errors.</param>
 internal sealed class LatestValue<T>(Func<Task<T?>> read)
     where T : class

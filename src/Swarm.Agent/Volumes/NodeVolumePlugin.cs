@@ -8,9 +8,6 @@ using RpcType = Swarm.Api.Csi.NodeServiceCapability.Types.RPC.Types.Type;
 namespace Swarm.Agent.Volumes;
 
 /// <summary>Calls the node part of a storage plugin.</summary>
-/// <param name="name">The name of the plugin.</param>
-/// <param name="invoker">Sends the calls.</param>
-/// <param name="needsDirectories">Whether to create the directories that the plugin expects.</param>
 internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool needsDirectories)
 {
     private readonly Csi.Node.NodeClient _node = new(invoker);
@@ -29,10 +26,6 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
     }
 
     /// <summary>Makes a volume available. Repeated calls have no effect.</summary>
-    /// <param name="volume">The volume.</param>
-    /// <param name="paths">The paths of the volume.</param>
-    /// <param name="secrets">The secrets that the plugin needs.</param>
-    /// <param name="cancellationToken">Cancels the calls.</param>
     internal async Task PublishAsync(
         VolumeAssignment volume, VolumePaths paths, IReadOnlyDictionary<string, string> secrets, CancellationToken cancellationToken)
     {
@@ -71,9 +64,6 @@ internal sealed class NodeVolumePlugin(string name, CallInvoker invoker, bool ne
     }
 
     /// <summary>Releases a volume. Repeated calls have no effect.</summary>
-    /// <param name="volume">The volume.</param>
-    /// <param name="paths">The paths of the volume.</param>
-    /// <param name="cancellationToken">Cancels the calls.</param>
     internal async Task UnpublishAsync(VolumeAssignment volume, VolumePaths paths, CancellationToken cancellationToken)
     {
         await _node.NodeUnpublishVolumeAsync(

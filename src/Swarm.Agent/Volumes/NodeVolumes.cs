@@ -140,8 +140,6 @@ internal sealed partial class NodeVolumes
     }
 
     /// <summary>Waits until all volumes of a task are available. Can be called from any thread.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>Completes when the volumes are available.</returns>
     /// <exception cref="TaskControllerException">A volume did not become available in time.</exception>
     internal Task WaitAsync(ApiTask task, CancellationToken cancellationToken) =>

@@ -16,8 +16,6 @@ internal static class VolumeRecords
     private const UnixFileMode OnlyAgent = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     /// <summary>Gets the path of the file of a volume.</summary>
-    /// <param name="directory">The directory for all volumes.</param>
-    /// <param name="id">The id of the volume.</param>
     internal static string PathOf(string directory, string id) => Path.Combine(directory, Folder, id);
 
     /// <summary>Writes the file of a volume. Call this method before the first call to the plugin.</summary>
@@ -112,9 +110,6 @@ internal static class VolumeRecords
 /// <param name="Record">The file that describes the volume (<see cref="VolumeRecords"/>).</param>
 internal sealed record VolumePaths(string Staged, string Published, string Record)
 {
-    /// <summary>Gets the paths of a volume.</summary>
-    /// <param name="directory">The directory for all volumes.</param>
-    /// <param name="id">The id of the volume.</param>
     internal static VolumePaths Of(string directory, string id) =>
         new(Path.Combine(directory, "staged", id), Path.Combine(directory, "published", id), VolumeRecords.PathOf(directory, id));
 }

@@ -101,7 +101,6 @@ internal sealed class VolumesMachine
         return entry.IsAwaited;
     }
 
-    /// <summary>Gets whether a volume is available.</summary>
     internal bool IsAvailable(string id) => _entries.GetValueOrDefault(id) is { IsDone: true, IsRemoved: false };
 
     /// <summary>Gets the error of the last call for a volume. Empty if there is none.</summary>

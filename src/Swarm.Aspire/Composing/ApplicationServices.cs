@@ -12,8 +12,6 @@ internal sealed class ApplicationServices
     private readonly Dictionary<string, IReadOnlyList<ServiceEndpoint>> _endpoints;
 
     /// <summary>Finds the resources.</summary>
-    /// <param name="environment">The environment of the cluster.</param>
-    /// <param name="model">The application.</param>
     public ApplicationServices(SwarmEnvironmentResource environment, DistributedApplicationModel model)
     {
         Resources = [.. model.GetComputeResources().Where(environment.IsTargetOf)];
@@ -24,22 +22,18 @@ internal sealed class ApplicationServices
     public IReadOnlyList<IResource> Resources { get; }
 
     /// <summary>Gets the name of the service of a resource. Other services find it by this name.</summary>
-    /// <param name="resource">The resource.</param>
     /// <returns>The name in lower case.</returns>
     public static string GetName(IResource resource) => resource.Name.ToLowerInvariant();
 
     /// <summary>Gets whether a resource becomes a service of this cluster.</summary>
-    /// <param name="resource">The resource.</param>
     /// <returns>True for projects and containers of the environment.</returns>
     public bool Contains(IResource resource) => _endpoints.ContainsKey(resource.Name);
 
     /// <summary>Gets the endpoints of a resource.</summary>
-    /// <param name="resource">The resource.</param>
     /// <returns>The endpoints. Empty if the resource does not become a service.</returns>
     public IReadOnlyList<ServiceEndpoint> GetEndpoints(IResource resource) => _endpoints.GetValueOrDefault(resource.Name, []);
 
     /// <summary>Finds the endpoint of a reference.</summary>
-    /// <param name="reference">The reference.</param>
     /// <returns>The endpoint. Null if its resource does not become a service of this cluster.</returns>
     public ServiceEndpoint? FindEndpoint(EndpointReference reference) => GetEndpoints(reference.Resource)
         .FirstOrDefault(e => string.Equals(e.Name, reference.EndpointName, StringComparison.OrdinalIgnoreCase));
@@ -60,15 +54,9 @@ internal sealed record ServiceEndpoint(
     // The default of .NET's container images.
     private const int DefaultPort = 8080;
 
-    /// <summary>Reads the endpoints of a resource.</summary>
-    /// <param name="resource">The resource.</param>
-    /// <returns>The endpoints.</returns>
     public static IReadOnlyList<ServiceEndpoint> Read(IResource resource) => [.. resource.ResolveEndpoints().Select(Create)];
 
     /// <summary>Gets a part of the endpoint, for example its URL.</summary>
-    /// <param name="host">The name of the service.</param>
-    /// <param name="property">The part.</param>
-    /// <returns>The text.</returns>
     public string GetText(string host, EndpointProperty property)
     {
         string port = Port.ToString(CultureInfo.InvariantCulture);

@@ -33,7 +33,6 @@ internal sealed class ComposeVariables
     public SortedDictionary<string, string> Secrets { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Adds the image of a resource that the application builds.</summary>
-    /// <param name="resource">The resource.</param>
     /// <returns>The text for the Compose file. Without a value, the file is not valid.</returns>
     public string AddImage(IResource resource)
     {
@@ -133,7 +132,6 @@ internal sealed record ComposeVariable(string Name, string Description, bool IsS
     }
 
     /// <summary>Reads the value from its source.</summary>
-    /// <param name="cancellationToken">Cancels the reading.</param>
     /// <returns>The value. Null if it is missing, or if the value is an image.</returns>
     public async Task<string?> ReadAsync(CancellationToken cancellationToken)
     {

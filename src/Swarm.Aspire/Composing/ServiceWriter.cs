@@ -24,9 +24,6 @@ internal sealed class ServiceWriter(
     private static readonly TimeSpan _stopDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>Writes a resource.</summary>
-    /// <param name="resource">The resource.</param>
-    /// <param name="cancellationToken">Cancels the callbacks of the application.</param>
-    /// <returns>The service.</returns>
     /// <exception cref="SwarmException">A value refers to a resource that is not deployed.</exception>
     public async Task<JsonObject> WriteAsync(IResource resource, CancellationToken cancellationToken)
     {
@@ -213,8 +210,6 @@ internal static class HealthCheckWriter
         """;
 
     /// <summary>Writes the health check of a resource.</summary>
-    /// <param name="resource">The resource.</param>
-    /// <param name="services">The services of the cluster.</param>
     /// <returns>The section of the Compose file. Null if the resource has no probe.</returns>
     public static JsonObject? Write(IResource resource, ApplicationServices services)
     {

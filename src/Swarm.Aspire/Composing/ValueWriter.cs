@@ -41,7 +41,6 @@ internal sealed class ValueWriter(
     public Task<string> WriteVariableAsync(object value, ISet<string> secrets) => WriteAsync(value, secrets, 0);
 
     /// <summary>Writes an argument. Nodes do not insert secrets there.</summary>
-    /// <param name="value">The value in the application.</param>
     /// <returns>The text for the file.</returns>
     /// <exception cref="SwarmException">The value refers to a resource that is not deployed, or has an unknown format.</exception>
     public Task<string> WriteArgumentAsync(object value) => WriteAsync(value, null, 0);

@@ -9,8 +9,6 @@ using Swarm.Aspire.Composing;
 namespace Swarm.Aspire.Deploying;
 
 /// <summary>Writes a Compose file, and a file with the values of its variables. Secret values are not written.</summary>
-/// <param name="environment">The environment of the cluster.</param>
-/// <param name="context">The step of the pipeline.</param>
 internal sealed class ComposePublisher(SwarmEnvironmentResource environment, PipelineStepContext context)
 {
     private const string VariablesFile = "compose.env";

@@ -28,8 +28,6 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
     private readonly List<string> _delivered = [];
 
     /// <summary>Gets the directory for the archive of a resource.</summary>
-    /// <param name="services">The services of the application.</param>
-    /// <param name="resource">The resource.</param>
     /// <returns>The path of an existing directory. Only this run of the program uses it.</returns>
     public static string GetDirectory(IServiceProvider services, IResource resource)
     {
@@ -73,7 +71,6 @@ internal sealed class ImageDelivery(SwarmClient client, string stack, IReporting
     /// <summary>
     /// Removes old images of the delivered resources from the nodes. Errors are ignored, because the next deployment tries again.
     /// </summary>
-    /// <param name="cancellationToken">Cancels the calls.</param>
     public async Task RemoveOldAsync(CancellationToken cancellationToken)
     {
         foreach (string delivered in _delivered)

@@ -15,8 +15,6 @@ using Swarm.Core;
 namespace Swarm.Aspire.Deploying;
 
 /// <summary>Deploys the services of an application to a cluster, and waits until they run.</summary>
-/// <param name="environment">The environment of the cluster.</param>
-/// <param name="context">The step of the pipeline.</param>
 internal sealed class SwarmDeployment(SwarmEnvironmentResource environment, PipelineStepContext context)
 {
     private static readonly TimeSpan _registryTimeout = TimeSpan.FromSeconds(5);

@@ -10,8 +10,6 @@ using Swarm.Core;
 namespace Swarm.Aspire.Deploying;
 
 /// <summary>Removes the services of an application from a cluster. Volumes on the nodes stay.</summary>
-/// <param name="environment">The environment of the cluster.</param>
-/// <param name="context">The step of the pipeline.</param>
 internal sealed class SwarmRemoval(SwarmEnvironmentResource environment, PipelineStepContext context)
 {
     /// <summary>Removes the services, and waits until their tasks have ended.</summary>

@@ -72,7 +72,6 @@ internal sealed class BackupFileReader(Stream stream, string name, BackupKey? ke
         return problem is null ? part : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"cannot use the backup {name}: {problem}");
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         _cipher?.Dispose();

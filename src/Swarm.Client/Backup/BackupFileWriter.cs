@@ -59,7 +59,6 @@ internal sealed class BackupFileWriter(Stream stream, BackupKey? key) : IDisposa
         await WriteAsync(bytes, cancellationToken);
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         _cipher?.Dispose();

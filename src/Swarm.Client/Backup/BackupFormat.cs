@@ -40,7 +40,6 @@ internal static class BackupFormat
     /// <summary>Checks whether a file starts with the magic bytes of a backup.</summary>
     public static bool HasMagic(ReadOnlySpan<byte> preamble) => preamble.StartsWith(Magic);
 
-    /// <summary>Gets the version of the format.</summary>
     public static uint VersionOf(ReadOnlySpan<byte> preamble) => BinaryPrimitives.ReadUInt32LittleEndian(preamble[8..]);
 
     /// <summary>Gets whether the file is encrypted, its salt and the number of rounds.</summary>
@@ -69,7 +68,6 @@ internal static class BackupFormat
         return preamble;
     }
 
-    /// <summary>Encrypts a frame.</summary>
     public static byte[] EncryptFrame(AesGcm cipher, ulong number, ReadOnlySpan<byte> associatedData, ReadOnlySpan<byte> plain)
     {
         byte[] frame = new byte[plain.Length + TagBytes];

@@ -61,7 +61,7 @@ internal static class ClientFileFormat
             throw Invalid($"it has the format version {version}, but this program supports only version {Version}");
         }
 
-        ICertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         ByteString rootPem = GetBytes(root, "rootCertificate");
         _ = issuer.ReadSubject(rootPem);
         var pair = new CertificateKeyPair(GetBytes(root, "certificate"), GetBytes(root, "key"));

@@ -33,7 +33,7 @@ public sealed class ClientOperations
         string name, bool isReadOnly = false, TimeSpan? validity = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(name);
-        ICertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         CertificateKeyPair key = issuer.CreateRequest();
         var request = new CreateClientRequest { Name = name, ReadOnly = isReadOnly, Csr = key.CertificatePem };
         if (validity is { } time)

@@ -7,8 +7,6 @@ namespace Swarm.Client;
 /// <summary>
 /// Sets a deadline for each call with one response, so that a manager that does not respond cannot block its clients. Thread-safe.
 /// </summary>
-/// <param name="limit">The time limit for a response.</param>
-/// <param name="time">The clock.</param>
 internal sealed class CallTimeoutInterceptor(TimeSpan limit, TimeProvider time) : Interceptor
 {
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(

@@ -26,7 +26,6 @@ internal static class Failover
     };
 
     /// <summary>Checks whether later calls must start with another manager.</summary>
-    /// <param name="error">The error of this manager.</param>
     public static bool IsManagerLost(RpcException error) =>
         CanRepeat(error, isRead: true) || error.StatusCode == StatusCode.DeadlineExceeded;
 
@@ -51,7 +50,6 @@ internal static class Failover
 }
 
 /// <summary>Sends calls to a manager of the cluster, and repeats them on the next manager where this is safe. Thread-safe.</summary>
-/// <param name="cluster">The connections to the managers.</param>
 internal sealed class FailoverCallInvoker(ClusterConnection cluster) : CallInvoker
 {
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(

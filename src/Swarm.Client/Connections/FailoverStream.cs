@@ -19,8 +19,6 @@ internal sealed class FailoverStream<TResponse> : IAsyncStreamReader<TResponse>,
     private bool _disposed;
 
     /// <summary>Opens the stream.</summary>
-    /// <param name="cluster">The connections to the managers.</param>
-    /// <param name="start">Starts the call on one manager.</param>
     public FailoverStream(ClusterConnection cluster, Func<CallInvoker, AsyncServerStreamingCall<TResponse>> start)
     {
         (_cluster, _start) = (cluster, start);

@@ -79,7 +79,6 @@ internal static class Advice
     }
 
     /// <summary>Gets advice for a slot whose tasks fail.</summary>
-    /// <param name="task">The task that failed.</param>
     /// <returns>The advice. Empty if the task never started: it has no output, and its error says what is wrong.</returns>
     public static string ForFailure(ApiTask task)
     {

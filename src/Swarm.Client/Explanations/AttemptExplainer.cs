@@ -41,7 +41,6 @@ internal static class AttemptExplainer
     }
 
     /// <summary>Describes the end of a task in one or two words.</summary>
-    /// <param name="task">A task that has ended.</param>
     /// <returns>For example "failed".</returns>
     public static string EndOf(ApiTask task) => task.ObservedState() switch
     {
@@ -53,7 +52,6 @@ internal static class AttemptExplainer
     };
 
     /// <summary>Gets the reason why a task ended.</summary>
-    /// <param name="task">A task that has ended.</param>
     /// <returns>The error, or the exit code of its container. Empty if there was no error.</returns>
     public static string ReasonOf(ApiTask task)
     {

@@ -5,7 +5,5 @@ namespace Swarm.Client;
 internal static class FileProblem
 {
     /// <summary>Gets the reason. For a directory, the message of the exception only says that the access is denied.</summary>
-    /// <param name="path">The path of the file.</param>
-    /// <param name="e">The exception.</param>
     public static string Explain(string path, Exception e) => Directory.Exists(path) ? "it is a directory, not a file" : e.Message;
 }

@@ -20,10 +20,6 @@ internal sealed class NodeExplainer
     private readonly TaskPlacer _placer;
     private readonly Node[] _nodes;
 
-    /// <summary>Creates an explainer.</summary>
-    /// <param name="nodes">All nodes of the cluster.</param>
-    /// <param name="tasks">All tasks of the cluster.</param>
-    /// <param name="now">The current time.</param>
     public NodeExplainer(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks, DateTimeOffset now)
     {
         _nodes = [.. nodes.OrderBy(NetworkSnapshot.NameOf, StringComparer.Ordinal).ThenBy(static n => n.Id, StringComparer.Ordinal)];
@@ -50,12 +46,10 @@ internal sealed class NodeExplainer
     public IReadOnlyList<Node> Nodes { get; }
 
     /// <summary>Gets the name of a node.</summary>
-    /// <param name="id">The id of the node.</param>
     /// <returns>The name. The id if the node does not exist.</returns>
     public string NameOf(string id) => Find(id) is { } node ? NetworkSnapshot.NameOf(node) : id;
 
     /// <summary>Finds a node.</summary>
-    /// <param name="id">The id of the node.</param>
     /// <returns>The node. Null if it does not exist.</returns>
     public Node? Find(string id) => Array.Find(_nodes, n => n.Id == id);
 
@@ -70,8 +64,6 @@ internal sealed class NodeExplainer
     ];
 
     /// <summary>Finds the constraints that prevent a task from running on the most suitable node.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="obstacles">The result of <see cref="Explain(ApiTask)"/>.</param>
     /// <returns>The constraints that this node does not meet. Empty if no node has this reason.</returns>
     public string[] FindMissedConstraints(ApiTask task, IEnumerable<NodeObstacle> obstacles) => obstacles
         .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)

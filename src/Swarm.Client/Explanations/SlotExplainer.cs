@@ -24,7 +24,6 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     /// <summary>Creates the story of a slot.</summary>
     /// <param name="slot">The tasks of the slot, oldest first. At least one.</param>
-    /// <returns>The story.</returns>
     public SlotStory Explain(List<ApiTask> slot)
     {
         ApiTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
@@ -56,7 +55,6 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     }
 
     /// <summary>Finds the nodes on which a global service has no task.</summary>
-    /// <param name="tasks">The tasks of the service.</param>
     /// <returns>The nodes with their reasons. Empty if the service is not global.</returns>
     public IReadOnlyList<NodeObstacle> ExplainMissing(IReadOnlyCollection<ApiTask> tasks)
     {
@@ -70,7 +68,6 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     }
 
     /// <summary>Gets advice for a global service that has no task on any node.</summary>
-    /// <param name="missing">The result of <see cref="ExplainMissing"/>.</param>
     /// <returns>The advice. Empty if there is none.</returns>
     public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
 

@@ -23,7 +23,6 @@ internal sealed class ArchiveLayers
     /// <summary>Reads the layers of an archive.</summary>
     /// <param name="path">The path of the archive. A compressed archive is always sent completely, so it has no layers here.</param>
     /// <param name="cancellationToken">Cancels the reading.</param>
-    /// <returns>The layers.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the file is not an archive.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static async Task<ArchiveLayers> ReadAsync(string path, CancellationToken cancellationToken)
@@ -71,8 +70,6 @@ internal sealed class ArchiveLayers
     }
 
     /// <summary>Opens the archive without some of its files.</summary>
-    /// <param name="files">The names of the files.</param>
-    /// <param name="cancellationToken">Cancels the copy.</param>
     /// <returns>The archive, at its start. A copy is deleted when the stream is closed.</returns>
     /// <exception cref="IOException">The archive cannot be read, or its copy cannot be written.</exception>
     public async Task<Stream> OpenWithoutAsync(IReadOnlyCollection<string> files, CancellationToken cancellationToken)

@@ -11,8 +11,6 @@ namespace Swarm.Client;
 internal static class PortReports
 {
     /// <summary>Finds the ports of a service that are published on all nodes, but do not work on some of them.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="nodes">All nodes.</param>
     /// <returns>One text for each problem: what happened, then what to do, without the last full stop.</returns>
     public static IReadOnlyList<string> Find(Service service, IReadOnlyCollection<Node> nodes)
     {
@@ -37,9 +35,6 @@ internal static class PortReports
     }
 
     /// <summary>Finds the address on which a port is published, if no node has it.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="port">The port.</param>
-    /// <param name="nodes">All nodes.</param>
     /// <returns>The address. Null if a node has it, or if some nodes have not reported yet.</returns>
     public static IPAddress? FindMissingAddress(Service service, PortConfig port, IEnumerable<Node> nodes)
     {

@@ -10,9 +10,6 @@ namespace Swarm.Client;
 internal static class JobRunProgress
 {
     /// <summary>Computes the progress of a job from its tasks.</summary>
-    /// <param name="job">The job.</param>
-    /// <param name="tasks">All tasks of the job.</param>
-    /// <returns>The progress.</returns>
     public static ServiceProgress Of(Service job, IReadOnlyCollection<ApiTask> tasks)
     {
         ulong run = job.GetRun();

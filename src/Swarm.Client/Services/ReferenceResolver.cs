@@ -9,7 +9,6 @@ namespace Swarm.Client;
 /// Replaces the names of secrets, configs and networks in a spec by ids, because managers need the ids. If a secret or config has several
 /// versions, the name of the first version means the latest version. Thread-safe.
 /// </summary>
-/// <param name="calls">Sends the calls.</param>
 internal sealed class ReferenceResolver(ApiCalls calls)
 {
     private readonly SecretOperations _secrets = new(calls);

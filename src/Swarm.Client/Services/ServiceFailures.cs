@@ -30,8 +30,6 @@ internal static class ServiceFailures
     }
 
     /// <summary>Finds the task because of which an update failed. The message of the update contains its id.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="tasks">All tasks of the service.</param>
     /// <returns>The task. Null if it is unknown, or if it no longer exists.</returns>
     public static ApiTask? FindCause(Service service, IEnumerable<ApiTask> tasks)
     {
@@ -40,8 +38,6 @@ internal static class ServiceFailures
     }
 
     /// <summary>Gets the first reason why a slot does not run.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="tasks">All tasks of the service.</param>
     /// <returns>The name of the task and the reason. Empty if no task has one.</returns>
     public static string OfSlots(Service service, IReadOnlyCollection<ApiTask> tasks)
     {
@@ -118,7 +114,6 @@ internal static class ServiceFailures
     };
 
     /// <summary>Gets whether the work of a task ended without a request to stop.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>True if the work ended.</returns>
     public static bool EndedByItself(ApiTask task) => task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
 

@@ -36,7 +36,6 @@ internal sealed class SpecValues
     }
 
     /// <summary>Gets the values to compare with another spec, by the names of their fields.</summary>
-    /// <param name="other">The other spec.</param>
     /// <returns>The values in the order of the fields. Default values are included where the other spec has another value.</returns>
     public ILookup<string, string> GetValues(SpecValues other)
     {

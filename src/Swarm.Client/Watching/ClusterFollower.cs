@@ -10,7 +10,6 @@ internal interface IClusterCopy
     /// <summary>Adds or replaces an object.</summary>
     void Put(IStoreObject o);
 
-    /// <summary>Removes an object.</summary>
     void Remove(IStoreObject o);
 
     /// <summary>Removes all objects of one kind that are not in a complete list.</summary>
@@ -37,7 +36,6 @@ internal abstract class ClusterFollower(SwarmClient client, TimeProvider time, T
         FollowAsync(options => client.Services.WatchAsync(options: options, cancellationToken: stop), stop),
         FollowAsync(options => client.Tasks.WatchAsync(options: options, cancellationToken: stop), stop));
 
-    /// <summary>Creates the options of a watch.</summary>
     protected virtual ObjectWatchOptions CreateOptions() => new();
 
     /// <summary>Changes the copy. The watches of the three kinds call the methods at the same time.</summary>

@@ -9,12 +9,10 @@ namespace Swarm.Client;
 internal static class ObjectWatch
 {
     /// <summary>Watches objects.</summary>
-    /// <typeparam name="T">The type of the objects.</typeparam>
     /// <param name="calls">Sends the calls.</param>
     /// <param name="find">Finds the objects that the filters name. Called once, when the caller starts to read.</param>
     /// <param name="options">The options. Null for the defaults.</param>
     /// <param name="cancellationToken">Ends the watch.</param>
-    /// <returns>The changes.</returns>
     public static IAsyncEnumerable<ObjectChange<T>> WatchAsync<T>(
         ApiCalls calls, Func<CancellationToken, Task<WatchScope<T>>> find, ObjectWatchOptions? options, CancellationToken cancellationToken)
         where T : class, IStoreObject
@@ -48,7 +46,6 @@ internal static class ObjectWatch
 }
 
 /// <summary>The objects that a watch reports.</summary>
-/// <typeparam name="T">The type of the objects.</typeparam>
 /// <param name="Kind">The kind of the objects.</param>
 /// <param name="Filters">The filters for the events. An event must match all of them.</param>
 /// <param name="ListAsync">Lists the matching objects.</param>
@@ -61,7 +58,6 @@ internal sealed record WatchScope<T>(
     public IReadOnlyList<ObjectKind> Kinds { get; init; } = [Kind];
 
     /// <summary>Gets whether the name of an object matches. The filter for events ignores case, but lists do not.</summary>
-    /// <param name="o">The object.</param>
     /// <returns>True if the name matches.</returns>
     public bool Contains(T o) => o.Name.StartsWith(NamePrefix, StringComparison.Ordinal);
 }

@@ -11,10 +11,6 @@ namespace Swarm.Client;
 /// Reads the changes of a watch. After a lost connection, it continues from the last version. If the manager no longer has the changes
 /// since this version, it lists the objects again and returns the differences. Not thread-safe.
 /// </summary>
-/// <typeparam name="T">The type of the objects.</typeparam>
-/// <param name="calls">Sends the calls.</param>
-/// <param name="scope">The objects to watch.</param>
-/// <param name="options">The options.</param>
 internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, ObjectWatchOptions options) : IDisposable
     where T : class, IStoreObject
 {
@@ -32,7 +28,6 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
     private bool _isListed;
 
     /// <summary>Waits for the next changes.</summary>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The changes. Can be empty.</returns>
     /// <exception cref="SwarmException">The watch was rejected, or no manager was reachable for too long.</exception>
     public async Task<IReadOnlyList<ObjectChange<T>>> ReadAsync(CancellationToken cancellationToken)

@@ -8,7 +8,6 @@ namespace Swarm.Client;
 /// connection. Its size is limited by the number of matching objects. A deterministic state machine, not thread-safe.
 /// </summary>
 /// <remarks>Each object is first Existing or Created, then Updated any number of times, and at most once Removed.</remarks>
-/// <typeparam name="T">The type of the objects.</typeparam>
 /// <param name="includeExisting">True to report the objects of the first list.</param>
 internal sealed class WatchedObjects<T>(bool includeExisting)
     where T : class, IStoreObject
@@ -25,7 +24,6 @@ internal sealed class WatchedObjects<T>(bool includeExisting)
     public bool IsListed { get; private set; }
 
     /// <summary>Processes a complete list of the matching objects. The watch must be open before the list is read.</summary>
-    /// <param name="listed">The objects.</param>
     /// <returns>The differences to the reported objects.</returns>
     public IReadOnlyList<ObjectChange<T>> Replace(IReadOnlyList<T> listed)
     {

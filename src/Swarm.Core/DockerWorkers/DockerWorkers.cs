@@ -20,7 +20,6 @@ internal static class DockerWorkers
     public const string GossipLabel = "swarm.ext.v1.docker-gossip";
 
     /// <summary>Gets whether a node is a Docker Engine in swarm mode.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>False also for a node that has not described itself yet.</returns>
     public static bool IsDockerEngine(Node node)
     {
@@ -42,7 +41,6 @@ internal static class DockerWorkers
     }
 
     /// <summary>Gets whether a node of this project takes part in the gossip protocol. Then its networks also span Docker Engines.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>False for Docker Engines.</returns>
     public static bool HasGossip(Node node) =>
         !IsDockerEngine(node) && node.Description?.Engine is { } engine
@@ -51,7 +49,6 @@ internal static class DockerWorkers
     /// <summary>
     /// Gets the address at which a node listens on <see cref="GossipPort"/>, or will listen as soon as it has the network keys.
     /// </summary>
-    /// <param name="node">The node.</param>
     /// <returns>The address. Null if the node does not use the port, is DOWN, or never connected to a manager.</returns>
     public static IPAddress? GetGossipAddress(Node node) =>
         (IsDockerEngine(node) || HasGossip(node))

@@ -14,21 +14,16 @@ internal sealed class ThreadPoolMailbox : Mailbox, IThreadPoolWorkItem
     private int _scheduled;
 
     /// <summary>Creates an empty mailbox.</summary>
-    /// <param name="name">A name for logs.</param>
-    /// <param name="time">The clock.</param>
     public ThreadPoolMailbox(string name, TimeProvider time)
     {
         Name = name;
         Time = time;
     }
 
-    /// <inheritdoc/>
     public override string Name { get; }
 
-    /// <inheritdoc/>
     public override TimeProvider Time { get; }
 
-    /// <inheritdoc/>
     public override void Post(SendOrPostCallback d, object? state)
     {
         ArgumentNullException.ThrowIfNull(d);

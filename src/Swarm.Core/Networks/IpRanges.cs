@@ -14,8 +14,6 @@ internal static class IpRanges
         first.Contains(second.BaseAddress) || second.Contains(first.BaseAddress);
 
     /// <summary>Gets whether a range contains all addresses of another range.</summary>
-    /// <param name="outer">The range.</param>
-    /// <param name="inner">The other range.</param>
     /// <returns>True also if both ranges are equal.</returns>
     public static bool Contains(IPNetwork outer, IPNetwork inner) =>
         outer.PrefixLength <= inner.PrefixLength && outer.Contains(inner.BaseAddress);

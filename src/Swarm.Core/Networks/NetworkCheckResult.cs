@@ -13,7 +13,6 @@ internal sealed record NetworkCheckResult(NetworkCheck Check, string Value, stri
     private const string NoValue = "-";
 
     /// <summary>Parses a line of output.</summary>
-    /// <param name="line">The result of <see cref="ToString"/>.</param>
     /// <returns>The result. Null if the line has another format.</returns>
     public static NetworkCheckResult? TryParse(string line) =>
         line.Split(' ', 4) is [var kind, var target, var value, .. var error]

@@ -45,8 +45,5 @@ internal static class NetworkDrivers
         return false;
     }
 
-    /// <summary>Creates the plugin description of a network driver.</summary>
-    /// <param name="driver">The name of the driver.</param>
-    /// <returns>A new plugin description.</returns>
     public static PluginDescription Describe(string driver) => new() { Type = PluginType, Name = driver };
 }

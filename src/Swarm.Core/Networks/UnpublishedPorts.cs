@@ -32,8 +32,6 @@ internal static class UnpublishedPorts
         string.Create(CultureInfo.InvariantCulture, $"{LabelPrefix}{port}-{protocol.ToLowerInvariant()}");
 
     /// <summary>Gets why a published port does not work on a node.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="port">The published port.</param>
     /// <returns>
     /// What happened, then what to do, without the last full stop. <see cref="NoAddress"/> if the node does not have the address of the
     /// port. Empty if the node has reported no problem.

@@ -21,7 +21,6 @@ internal static class NodeShutdown
     public const string RestartMessage = "the node is restarting";
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>True from the announcement until the session of the node ends.</returns>
     public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: Message };
 }

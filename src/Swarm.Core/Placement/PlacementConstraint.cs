@@ -41,7 +41,6 @@ internal sealed record PlacementConstraint(string Key, bool IsEqual, string Valu
         return true;
     }
 
-    /// <inheritdoc/>
     public override string ToString() => Key + (IsEqual ? "==" : "!=") + Value;
 
     private static int OperatorAt(string text)

@@ -14,8 +14,6 @@ internal static class TaskReplacement
     public const string Label = "swarm.ext.v1.until-replacement-ready";
 
     /// <summary>Gets whether a task runs only until its replacement is ready to start.</summary>
-    /// <param name="task">The task.</param>
-    /// <returns>True if the task has the label.</returns>
     public static bool IsBeingReplaced(this ApiTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
 
     /// <summary>Adds or removes the label.</summary>

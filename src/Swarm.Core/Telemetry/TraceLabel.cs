@@ -14,7 +14,6 @@ namespace Swarm.Core;
 /// </remarks>
 internal static class TraceLabel
 {
-    /// <summary>The name of the label.</summary>
     public const string Name = "swarm.ext.v1.trace";
 
     /// <summary>

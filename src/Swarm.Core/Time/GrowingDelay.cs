@@ -18,7 +18,6 @@ internal sealed class GrowingDelay(TimeProvider time, TimeSpan first, TimeSpan m
     private long _failed = time.GetTimestamp();
 
     /// <summary>Gets the delay until the next attempt. Call it once after each failure.</summary>
-    /// <returns>The delay.</returns>
     public TimeSpan Next()
     {
         bool isFirst = _last == TimeSpan.Zero || time.GetElapsedTime(_failed) - _last >= max;

@@ -20,12 +20,10 @@ internal static class ServiceRevisions
     public const int MaxSpecBytes = 64 * 1024;
 
     /// <summary>Gets the start of the names of all resources with revisions of a service.</summary>
-    /// <param name="serviceId">The id of the service.</param>
     /// <returns>The prefix. The number of the revision follows.</returns>
     public static string GetNamePrefix(string serviceId) => $"{Kind}.{serviceId}.";
 
     /// <summary>Gets the id of the service whose revision a resource contains.</summary>
-    /// <param name="resource">A resource of the kind <see cref="Kind"/>.</param>
     /// <returns>The id. Null if the resource has an unexpected name.</returns>
     public static string? GetServiceId(Resource resource)
     {
@@ -35,7 +33,6 @@ internal static class ServiceRevisions
     }
 
     /// <summary>Gets the revision that a resource contains.</summary>
-    /// <param name="resource">A resource of the kind <see cref="Kind"/>.</param>
     /// <returns>The revision. Null if the resource does not contain a revision.</returns>
     public static ServiceRevision? Read(Resource resource)
     {
@@ -74,15 +71,11 @@ internal static class ServiceRevisions
     }
 
     /// <summary>Finds the revision with the current spec of a service.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="history">The history, from <see cref="Complete"/>.</param>
     /// <returns>The revision. Null if the history does not belong to this version of the service.</returns>
     public static ServiceRevision? FindCurrent(Service service, IReadOnlyList<ServiceRevision> history) =>
         Find(history, Redact(service.Spec), service.SpecVersion?.Index ?? 0);
 
     /// <summary>Finds the revision with the previous spec of a service. A rollback without a number returns to it.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="history">The history, from <see cref="Complete"/>.</param>
     /// <returns>The revision. Null if the service has no previous spec.</returns>
     public static ServiceRevision? FindPrevious(Service service, IReadOnlyList<ServiceRevision> history) =>
         service.PreviousSpec is { } previous ? Find(history, Redact(previous), service.PreviousSpecVersion?.Index ?? 0) : null;

@@ -33,13 +33,9 @@ internal static class CsiMessages
     }
 
     /// <summary>Converts a topology.</summary>
-    /// <param name="topology">The topology.</param>
-    /// <returns>A new message.</returns>
     public static Csi.Topology ToCsi(Topology topology) => new Csi.Topology { Segments = { topology.Segments } };
 
     /// <summary>Converts a topology of a plugin.</summary>
-    /// <param name="topology">The topology.</param>
-    /// <returns>A new message.</returns>
     public static Topology FromCsi(Csi.Topology topology) => new Topology { Segments = { topology.Segments } };
 
     private static Mode ToMode(VolumeAccessMode access) => (access.Scope, access.Sharing) switch

@@ -130,10 +130,6 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 internal sealed record PlannedAction(ActionPreview Preview, IMessage Request, string Result);
 
 /// <summary>The state of the cluster from which a preview is created. Immutable.</summary>
-/// <param name="Nodes">All nodes.</param>
-/// <param name="Services">All services.</param>
-/// <param name="Tasks">All tasks.</param>
-/// <param name="Now">The current time.</param>
 internal sealed record ClusterSnapshot(
     IReadOnlyList<Node> Nodes, IReadOnlyList<Service> Services, IReadOnlyList<ApiTask> Tasks, DateTimeOffset Now)
 {

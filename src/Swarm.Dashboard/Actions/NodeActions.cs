@@ -11,8 +11,6 @@ using Availability = Swarm.Api.NodeSpec.Types.Availability;
 namespace Swarm.Dashboard.Actions;
 
 /// <summary>Plans the changes of one node. Pure.</summary>
-/// <param name="node">The node.</param>
-/// <param name="state">The state of the cluster.</param>
 internal sealed class NodeActions(Node node, ClusterSnapshot state)
 {
     private readonly string _name = NodeRows.NameOf(node);
@@ -130,8 +128,6 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
 }
 
 /// <summary>Predicts what happens to the tasks of a node that is drained. Pure.</summary>
-/// <param name="node">The node.</param>
-/// <param name="state">The state of the cluster.</param>
 internal sealed class DrainEffects(Node node, ClusterSnapshot state)
 {
     /// <summary>Adds the effects and the risks.</summary>

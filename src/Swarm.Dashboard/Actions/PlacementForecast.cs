@@ -23,8 +23,6 @@ internal sealed class PlacementForecast
     private readonly DateTimeOffset _now;
     private int _created;
 
-    /// <summary>Creates a forecast for the current state.</summary>
-    /// <param name="state">The state of the cluster.</param>
     public PlacementForecast(ClusterSnapshot state)
     {
         (_now, _tasks) = (state.Now, state.Tasks);
@@ -49,8 +47,6 @@ internal sealed class PlacementForecast
     }
 
     /// <summary>Stops all tasks of a node, and prevents new tasks there.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="tasks">Its tasks.</param>
     public void Drain(Node node, IEnumerable<ApiTask> tasks)
     {
         _placer.Nodes.AddOrUpdateNode(node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Drain)));
@@ -61,7 +57,6 @@ internal sealed class PlacementForecast
     }
 
     /// <summary>Finds out why no node can run the tasks of a service after an update, although their old tasks have stopped.</summary>
-    /// <param name="service">The service with its new settings.</param>
     /// <returns>The reason. Empty if a node can run a task.</returns>
     public string FindObstacle(Service service)
     {

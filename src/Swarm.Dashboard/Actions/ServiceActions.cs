@@ -15,8 +15,6 @@ using SpecValidator = Swarm.Specs.SpecValidator;
 namespace Swarm.Dashboard.Actions;
 
 /// <summary>Plans the changes of one service. Pure.</summary>
-/// <param name="service">The service.</param>
-/// <param name="state">The state of the cluster.</param>
 internal sealed class ServiceActions(Service service, ClusterSnapshot state)
 {
     private readonly string _name = ServiceRows.NameOf(service);

@@ -11,5 +11,4 @@ internal sealed record AccessInfo(string? User, bool CanChange)
 }
 
 /// <summary>The request that uses a link to sign in.</summary>
-/// <param name="Code">The code in the link.</param>
 internal sealed record LoginRequest(string Code = "");

@@ -37,7 +37,6 @@ internal sealed record ActionRequest(string Kind = "", string Id = "")
     /// <summary>Gets the new number of tasks, for <c>scale</c>.</summary>
     public ulong? Replicas { get; init; }
 
-    /// <summary>Gets the new image, for <c>image</c>.</summary>
     public string? Image { get; init; }
 
     /// <summary>Gets the number of the revision, for <c>rollBack</c>. Default: the settings before the last update.</summary>

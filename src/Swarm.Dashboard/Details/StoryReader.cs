@@ -37,8 +37,6 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
     }
 
     /// <summary>Reads the story of the slot of a task.</summary>
-    /// <param name="id">The id of the task.</param>
-    /// <param name="cancellationToken">Cancels the calls.</param>
     /// <exception cref="SwarmException">The task does not exist, or a call failed.</exception>
     public async Task<SlotDetails> ReadTaskAsync(string id, CancellationToken cancellationToken) =>
         Create(await client.Tasks.ExplainAsync(id, cancellationToken));

@@ -12,7 +12,6 @@ internal static class ApiRequest
     private const long MaxBytes = 64 * 1024;
 
     /// <summary>Reads a JSON object.</summary>
-    /// <typeparam name="T">The type of the object.</typeparam>
     /// <exception cref="SwarmException">InvalidArgument: the body is empty or not JSON.</exception>
     public static async Task<T> ReadAsync<T>(HttpContext http, JsonTypeInfo<T> type)
     {

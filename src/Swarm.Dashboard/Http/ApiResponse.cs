@@ -42,7 +42,6 @@ internal static class ApiResponse
         return SseFormatter.WriteAsync(events, http.Response.Body, http.RequestAborted);
     }
 
-    /// <summary>Writes an error.</summary>
     public static Task WriteErrorAsync(HttpContext http, int status, string error)
     {
         http.Response.StatusCode = status;

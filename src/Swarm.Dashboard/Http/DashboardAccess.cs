@@ -11,7 +11,6 @@ using Swarm.Dashboard.Rows;
 namespace Swarm.Dashboard.Http;
 
 /// <summary>Decides who may change the cluster. The host program decides who can open the page. Thread-safe.</summary>
-/// <param name="options">The name of the policy.</param>
 internal sealed class DashboardAccess(SwarmDashboardOptions options)
 {
     /// <summary>Gets the name of the user for logs.</summary>

@@ -64,7 +64,6 @@ internal sealed class LiveState
         }
     }
 
-    /// <summary>Changes the rows.</summary>
     public void Apply(Action<ClusterRows> change)
     {
         lock (_lock)
@@ -196,7 +195,6 @@ internal sealed class LiveViewer : IDisposable
     private object? _usage;
 
     /// <summary>Waits until there is something to send, or until the connection needs a sign of life.</summary>
-    /// <param name="stop">Ends the wait.</param>
     /// <returns>False after <paramref name="stop"/>.</returns>
     public async Task<bool> WaitAsync(CancellationToken stop)
     {

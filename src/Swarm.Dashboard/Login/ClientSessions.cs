@@ -23,24 +23,18 @@ internal sealed class ClientSessions(SwarmClient client, TimeProvider time)
     private readonly SwarmClient _client = client.AcceptEarlierState();
 
     /// <summary>Gets a client.</summary>
-    /// <param name="id">The id of the client.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The client. Null if it was revoked or has expired.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public async Task<ClientInfo?> FindAsync(string id, CancellationToken cancellationToken) =>
         (await _client.Clients.ListAsync(cancellationToken)).FirstOrDefault(c => c.Id == id && c.ExpiresAt.ToTime() > time.GetUtcNow());
 
     /// <summary>Checks whether a user may continue to use a session.</summary>
-    /// <param name="user">The user.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>False if the client of the user was revoked or has expired.</returns>
     /// <exception cref="SwarmException">The call failed.</exception>
     public async Task<bool> IsValidAsync(ClaimsPrincipal user, CancellationToken cancellationToken) =>
         user.FindFirst(ClientClaim) is not { } id || await FindAsync(id.Value, cancellationToken) is not null;
 
     /// <summary>Cancels a stream when the session of its user ends.</summary>
-    /// <param name="user">The user.</param>
-    /// <param name="stream">Ends the stream.</param>
     /// <returns>Completes when the stream has ended. Never fails.</returns>
     public async Task FollowAsync(ClaimsPrincipal user, CancellationTokenSource stream)
     {

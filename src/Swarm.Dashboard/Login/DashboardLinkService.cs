@@ -8,10 +8,8 @@ using Swarm.Rpc;
 namespace Swarm.Dashboard.Login;
 
 /// <summary>Creates links for clients of the control API. Thread-safe.</summary>
-/// <param name="links">The links.</param>
 internal sealed class DashboardLinkService(SwarmDashboardLinks links) : DashboardLinks.DashboardLinksBase
 {
-    /// <inheritdoc/>
     public override Task<CreateDashboardLinkResponse> Create(CreateDashboardLinkRequest request, ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();

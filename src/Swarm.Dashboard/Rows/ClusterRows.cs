@@ -79,7 +79,6 @@ internal sealed class ClusterRows : IClusterCopy
     }
 
     /// <summary>Sets the state of the managers. Changes of nodes do not contain it.</summary>
-    /// <param name="managers">All managers.</param>
     public void SetManagers(IEnumerable<Node> managers)
     {
         Dictionary<string, ManagerStatus> before = _managers ?? [];

@@ -13,9 +13,6 @@ namespace Swarm.Dashboard.Rows;
 /// <summary>Creates the rows of services. Pure.</summary>
 internal static class ServiceRows
 {
-    /// <summary>Creates a row.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="tasks">All its tasks.</param>
     public static ServiceRow Create(Service service, IReadOnlyCollection<ApiTask> tasks)
     {
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
@@ -34,7 +31,6 @@ internal static class ServiceRows
         };
     }
 
-    /// <summary>Gets the name of a service.</summary>
     public static string NameOf(Service service) => service.Spec?.Annotations?.Name ?? service.Id;
 
     private static string ModeOf(ServiceSpec? spec) => spec?.ModeCase switch

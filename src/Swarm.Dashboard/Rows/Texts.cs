@@ -7,7 +7,6 @@ namespace Swarm.Dashboard.Rows;
 internal static class Texts
 {
     /// <summary>Gets the name of a value as in the contract. Example: <c>rolledBack</c>.</summary>
-    /// <typeparam name="T">The type of the value.</typeparam>
     public static string Of<T>(T value)
         where T : struct, Enum => Names<T>.All.GetOrAdd(value, static v =>
         {

@@ -14,7 +14,6 @@ internal static class UsageRows
         Sum(tasks, static t => t.NodeId),
         Sum(tasks.Where(static t => t.ServiceId.Length > 0), static t => t.ServiceId));
 
-    /// <summary>Creates the row of a task.</summary>
     public static UsageRow Create(TaskUsage task) => Create(task.TaskId, task.NanoCpus, task.MemoryBytes);
 
     private static IReadOnlyList<UsageRow> Sum(IEnumerable<TaskUsage> tasks, Func<TaskUsage, string> owner) =>

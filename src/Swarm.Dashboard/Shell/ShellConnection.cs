@@ -11,8 +11,6 @@ using Swarm.Dashboard.Contract;
 namespace Swarm.Dashboard.Shell;
 
 /// <summary>Connects a page with a program in a task. Not thread-safe.</summary>
-/// <param name="socket">The connection to the page.</param>
-/// <param name="time">The clock.</param>
 internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
 {
     private const int BufferBytes = 16 * 1024;
@@ -23,8 +21,6 @@ internal sealed class ShellConnection(WebSocket socket, TimeProvider time)
     private string? _error;
 
     /// <summary>Runs a program until it ends, or until the page disconnects. Then the program is stopped.</summary>
-    /// <param name="start">Starts the program.</param>
-    /// <param name="stop">Ends the connection.</param>
     /// <returns>Completes when the connection is closed.</returns>
     public async Task RunAsync(Func<CancellationToken, Task<TaskExec>> start, CancellationToken stop)
     {

@@ -38,8 +38,6 @@ internal static class ClusterMapping
     }
 
     /// <summary>Converts the settings that a client sends in an update. They replace the stored settings.</summary>
-    /// <param name="spec">The settings.</param>
-    /// <param name="stored">The stored settings.</param>
     /// <exception cref="EngineApiException">A value is not valid.</exception>
     public static ClusterSpec FromDocker(DockerSwarmSpec spec, ClusterSpec stored)
     {

@@ -207,7 +207,6 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         _gate.Dispose();

@@ -38,7 +38,6 @@ internal static class NodeStates
     };
 
     /// <summary>Finds the reason why this node cannot read and change the cluster.</summary>
-    /// <param name="status">The status of the node.</param>
     /// <returns>The text for the client. Null if the node can do it.</returns>
     public static string? FindProblem(SwarmNodeStatus status) => status.State switch
     {

@@ -17,8 +17,6 @@ namespace Swarm.EngineApi.Events;
 /// The events of the cluster while this node is a manager. Keeps the last events, because clients can request events from before their
 /// request. The history stays when the node leaves its cluster. Thread-safe.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="time">The clock.</param>
 internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : BackgroundService
 {
     /// <summary>The number of events in the history, as in Docker.</summary>
@@ -47,7 +45,6 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
     }
 
     /// <summary>Starts to collect events for a client. It misses no event after this call.</summary>
-    /// <param name="filter">Selects the events.</param>
     /// <returns>The events. Dispose it after use.</returns>
     public EventSubscription Subscribe(EventFilter filter)
     {
@@ -75,7 +72,6 @@ internal sealed class ClusterEvents(ClusterAccess node, TimeProvider time) : Bac
         }
     }
 
-    /// <inheritdoc/>
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         using var timer = new PeriodicTimer(CheckInterval, time);
@@ -182,7 +178,6 @@ internal sealed class EventSubscription(EventFilter filter, IEnumerable<DockerEv
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => onDisposed(this);
 }
 
@@ -216,7 +211,6 @@ internal sealed class EventFilter(Filters filters)
 /// <summary>Converts changes of stored objects into Docker's events. Pure.</summary>
 internal static class EventMapping
 {
-    /// <summary>The kinds of objects that have events.</summary>
     public static readonly ObjectKind[] Kinds =
         [ObjectKind.Node, ObjectKind.Service, ObjectKind.Network, ObjectKind.Secret, ObjectKind.Config];
 

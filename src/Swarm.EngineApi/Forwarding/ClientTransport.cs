@@ -8,17 +8,13 @@ using Microsoft.Extensions.Options;
 namespace Swarm.EngineApi.Forwarding;
 
 /// <summary>The socket transport of the web server. It adds a <see cref="ClientConnection"/> to each connection.</summary>
-/// <param name="options">The options of the socket transport.</param>
-/// <param name="loggers">Creates the loggers.</param>
 internal sealed class ClientTransport(IOptions<SocketTransportOptions> options, ILoggerFactory loggers)
     : IConnectionListenerFactory, IConnectionListenerFactorySelector
 {
     private readonly SocketTransportFactory _sockets = new(options, loggers);
 
-    /// <inheritdoc/>
     public bool CanBind(EndPoint endpoint) => _sockets.CanBind(endpoint);
 
-    /// <inheritdoc/>
     public async ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default) =>
         new Listener(await _sockets.BindAsync(endpoint, cancellationToken));
 
@@ -60,7 +56,6 @@ internal sealed class ClientConnection
     }
 
     /// <summary>Adds this feature to a new connection, before the web server uses the connection.</summary>
-    /// <param name="connection">The connection.</param>
     public static void Add(ConnectionContext connection)
     {
         var client = new ClientConnection();

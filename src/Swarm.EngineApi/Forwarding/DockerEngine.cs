@@ -26,10 +26,8 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
 
     private readonly EngineLink _link = new(connector, time);
 
-    /// <inheritdoc/>
     public bool Exists => _link.Exists;
 
-    /// <inheritdoc/>
     public async Task ForwardAsync(EngineRequest request)
     {
         HttpContext http = request.Http;
@@ -66,11 +64,9 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         }
     }
 
-    /// <inheritdoc/>
     public Task<JsonDocument?> GetAsync(string path, CancellationToken cancellationToken) =>
         GetAsync(path, ApiVersion.Newest, cancellationToken);
 
-    /// <inheritdoc/>
     public async Task<JsonDocument?> GetAsync(string path, ApiVersion version, CancellationToken cancellationToken)
     {
         using var limit = new CancellationTokenSource(EngineLink.ResponseTimeout, time);
@@ -85,7 +81,6 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         }
     }
 
-    /// <inheritdoc/>
     public async Task<JsonDocument?> ReadAsync(string path, ApiVersion version, CancellationToken cancellationToken)
     {
         try
@@ -99,7 +94,6 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         }
     }
 
-    /// <inheritdoc/>
     public async Task<JsonDocument?> PostAsync(string path, string? body, CancellationToken cancellationToken)
     {
         using HttpContent? content = body is null ? null : new StringContent(body, Encoding.UTF8, EngineJson.ContentType);
@@ -115,14 +109,12 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         }
     }
 
-    /// <inheritdoc/>
     public async Task<bool> IsMissingAsync(string path, CancellationToken cancellationToken)
     {
         using HttpResponseMessage? response = await SendAsync(path, ApiVersion.Newest, cancellationToken);
         return response?.StatusCode == HttpStatusCode.NotFound;
     }
 
-    /// <inheritdoc/>
     public async Task<Stream?> OpenAsync(string path, ApiVersion version, CancellationToken cancellationToken)
     {
         HttpResponseMessage? response = await SendAsync(path, version, cancellationToken);
@@ -136,7 +128,6 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         return null;
     }
 
-    /// <inheritdoc/>
     public async Task<string?> FindProblemAsync(CancellationToken cancellationToken)
     {
         try
@@ -150,7 +141,6 @@ internal sealed class DockerEngine(DockerEngineConnector connector, IHttpForward
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _link.Dispose();
 
     // Returns null if the engine does not respond.

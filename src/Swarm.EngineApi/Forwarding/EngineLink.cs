@@ -50,7 +50,6 @@ internal sealed class EngineLink : IDisposable
     public bool Exists => _connector.Endpoint.Scheme != "unix" || File.Exists(_connector.Endpoint.LocalPath);
 
     /// <summary>Checks that the engine responds.</summary>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The newest version of the API that both the engine and this package support.</returns>
     /// <exception cref="EngineApiException">The engine does not respond. The text says what to do.</exception>
     public async Task<ApiVersion> CheckAsync(CancellationToken cancellationToken)
@@ -92,14 +91,12 @@ internal sealed class EngineLink : IDisposable
     });
 
     /// <summary>Creates the error for a failed request.</summary>
-    /// <param name="cause">The exception of the request.</param>
     public EngineApiException CreateError(Exception cause) => EngineApiException.Unavailable(_connector.DescribeError(cause));
 
     /// <summary>Gets whether an exception means that the engine cannot be reached, or that it ended the connection.</summary>
     public static bool IsConnectionError(Exception error) =>
         error is HttpRequestException or IOException or SocketException or SwarmException or ObjectDisposedException;
 
-    /// <inheritdoc/>
     public void Dispose() => Client.Dispose();
 
     private Check StartCheck()

@@ -34,7 +34,6 @@ internal sealed class EngineTransformer : HttpTransformer
     /// <summary>Gets the start of the address for requests with a version.</summary>
     public static string GetPrefix(ApiVersion version) => $"{EngineLink.BaseAddress}/v{version}";
 
-    /// <inheritdoc/>
     public override async ValueTask TransformRequestAsync(
         HttpContext httpContext, HttpRequestMessage proxyRequest, string destinationPrefix, CancellationToken cancellationToken)
     {
@@ -45,7 +44,6 @@ internal sealed class EngineTransformer : HttpTransformer
             destinationPrefix, GetPath(httpContext), httpContext.Request.QueryString);
     }
 
-    /// <inheritdoc/>
     public override async ValueTask<bool> TransformResponseAsync(
         HttpContext httpContext, HttpResponseMessage? proxyResponse, CancellationToken cancellationToken)
     {

@@ -62,7 +62,6 @@ internal interface INodeEngine
     Task<Stream?> OpenAsync(string path, ApiVersion version, CancellationToken cancellationToken) => Task.FromResult<Stream?>(null);
 
     /// <summary>Finds the reason why the engine cannot handle requests now.</summary>
-    /// <param name="cancellationToken">Cancels the check.</param>
     /// <returns>The reason, and what to do. Null if the engine responds.</returns>
     Task<string?> FindProblemAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(null);
 }

@@ -20,13 +20,10 @@ internal sealed class NoEngine(string problem) : INodeEngine
         "volumes",
     ];
 
-    /// <inheritdoc/>
     public bool IsConfigured => false;
 
-    /// <inheritdoc/>
     public bool Exists => false;
 
-    /// <inheritdoc/>
     public Task ForwardAsync(EngineRequest request)
     {
         string[] path = EngineTransformer.GetPath(request.Http).Value?.Split('/', StringSplitOptions.RemoveEmptyEntries) ?? [];
@@ -38,10 +35,8 @@ internal sealed class NoEngine(string problem) : INodeEngine
         throw HttpMethods.IsGet(request.Http.Request.Method) ? FindError(path) : EngineApiException.Unavailable(problem);
     }
 
-    /// <inheritdoc/>
     public Task<JsonDocument?> GetAsync(string path, CancellationToken cancellationToken) => Task.FromResult<JsonDocument?>(null);
 
-    /// <inheritdoc/>
     public Task<string?> FindProblemAsync(CancellationToken cancellationToken) => Task.FromResult<string?>(problem);
 
     // 'docker inspect NAME' searches for containers, images and so on before services. It continues only after the status 404.

@@ -8,7 +8,6 @@ namespace Swarm.EngineApi.Forwarding;
 /// Writes a header as often as the client has sent it. .NET joins the values with commas. Docker Engines then see only one value, so they
 /// do not find the files of <c>docker build</c>. Thread-safe.
 /// </summary>
-/// <param name="name">The name of the header.</param>
 internal sealed class RepeatedHeader(string name) : Encoding
 {
     // Half of a surrogate pair. No header of a client contains it, because it has no valid form in UTF-8.
@@ -26,34 +25,26 @@ internal sealed class RepeatedHeader(string name) : Encoding
         }
     }
 
-    /// <summary>Selects the encoding of a header.</summary>
     public static Encoding Select(string name, HttpRequestMessage request) =>
         request.Headers.NonValidated.TryGetValues(name, out HeaderStringValues values)
             && values.Any(static v => v.Contains(Separator, StringComparison.Ordinal))
             ? new RepeatedHeader(name)
             : UTF8;
 
-    /// <inheritdoc/>
     public override int GetBytes(char[] chars, int charIndex, int charCount, byte[] bytes, int byteIndex) =>
         GetBytes(chars.AsSpan(charIndex, charCount), bytes.AsSpan(byteIndex));
 
-    /// <inheritdoc/>
     public override int GetBytes(ReadOnlySpan<char> chars, Span<byte> bytes) => UTF8.GetBytes(Expand(chars), bytes);
 
-    /// <inheritdoc/>
     public override int GetByteCount(char[] chars, int index, int count) => UTF8.GetByteCount(Expand(chars.AsSpan(index, count)));
 
-    /// <inheritdoc/>
     public override int GetMaxByteCount(int charCount) => UTF8.GetMaxByteCount(charCount * _next.Length);
 
-    /// <inheritdoc/>
     public override int GetCharCount(byte[] bytes, int index, int count) => UTF8.GetCharCount(bytes, index, count);
 
-    /// <inheritdoc/>
     public override int GetChars(byte[] bytes, int byteIndex, int byteCount, char[] chars, int charIndex) =>
         UTF8.GetChars(bytes, byteIndex, byteCount, chars, charIndex);
 
-    /// <inheritdoc/>
     public override int GetMaxCharCount(int byteCount) => UTF8.GetMaxCharCount(byteCount);
 
     private string Expand(ReadOnlySpan<char> value) => value.ToString().Replace(Separator, _next, StringComparison.Ordinal);

@@ -46,10 +46,8 @@ internal readonly record struct ApiVersion(int Major, int Minor) : IComparable<A
                 : version;
     }
 
-    /// <inheritdoc/>
     public int CompareTo(ApiVersion other) => (Major, Minor).CompareTo((other.Major, other.Minor));
 
-    /// <inheritdoc/>
     public override string ToString() => $"{Major}.{Minor}";
 
     // A number without an end is newer than each version.
@@ -64,7 +62,6 @@ internal sealed class ApiVersionConstraint : IRouteConstraint
     /// <summary>The name of this constraint in route patterns.</summary>
     public const string Name = "dockerversion";
 
-    /// <inheritdoc/>
     public bool Match(
         HttpContext? httpContext, IRouter? route, string routeKey, RouteValueDictionary values, RouteDirection routeDirection) =>
         values[routeKey] is string { Length: > 0 } text && text.All(static c => char.IsAsciiDigit(c) || c == '.');

@@ -27,7 +27,6 @@ internal static class DockerTexts
         }.ToFrozenDictionary(StringComparer.Ordinal);
 
     /// <summary>Finds the response to an error of a manager.</summary>
-    /// <param name="error">The error.</param>
     /// <returns>The response. Null if the manager has Docker's text.</returns>
     public static EngineApiException? Find(SwarmException error) => (error.Reason, error.Arguments) switch
     {
@@ -48,7 +47,6 @@ internal static class DockerTexts
     };
 
     /// <summary>Replaces the commands of <c>swarmctl</c> in an error, because the user has the docker command.</summary>
-    /// <param name="text">The text of the error.</param>
     /// <returns>The text with the same advice for the docker command.</returns>
     public static string UseDockerCommands(string text) => text.Replace(
         "'swarmctl cluster inspect default'", "'docker swarm join-token worker'", StringComparison.Ordinal);

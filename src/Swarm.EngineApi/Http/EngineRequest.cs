@@ -71,7 +71,6 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
             kind is "secret" or "config" ? $"invalid {kind} version" : $"invalid {kind} version '{Query("version")}': {error}");
 
     /// <summary>Gets the filters of a list request.</summary>
-    /// <param name="keys">The keys that the list accepts.</param>
     /// <exception cref="EngineApiException">The filters are not valid, or contain another key.</exception>
     public Filters ReadFilters(params ReadOnlySpan<string> keys) => Filters.Parse(Query("filters")).Accept(keys);
 
@@ -112,8 +111,6 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
 
     /// <summary>Sends a response with a JSON body.</summary>
     /// <typeparam name="T">The type of the message. For lists, use <see cref="List{T}"/>.</typeparam>
-    /// <param name="message">The message.</param>
-    /// <param name="status">The HTTP status.</param>
     public Task WriteAsync<T>(T message, int status = StatusCodes.Status200OK) =>
         WriteAsync(EngineJson.Write(message), EngineJson.ContentType, status);
 
@@ -121,9 +118,6 @@ internal sealed class EngineRequest(HttpContext http, ApiVersion version, int ma
     public Task WriteJsonAsync(JsonNode value) => WriteAsync(JsonFields.Write(value), EngineJson.ContentType);
 
     /// <summary>Sends a response with a body.</summary>
-    /// <param name="body">The bytes of the body.</param>
-    /// <param name="contentType">The type of the body.</param>
-    /// <param name="status">The HTTP status.</param>
     public async Task WriteAsync(ReadOnlyMemory<byte> body, string contentType, int status = StatusCodes.Status200OK)
     {
         HttpResponse response = http.Response;

@@ -53,7 +53,6 @@ internal sealed class Filters
     }
 
     /// <summary>Rejects unknown keys.</summary>
-    /// <param name="keys">The keys that the list accepts.</param>
     /// <returns>This object.</returns>
     /// <exception cref="EngineApiException">The request contains another key.</exception>
     public Filters Accept(params ReadOnlySpan<string> keys)
@@ -70,7 +69,6 @@ internal sealed class Filters
     }
 
     /// <summary>Adds a value to a key.</summary>
-    /// <returns>The new filters.</returns>
     public Filters With(string key, string value) =>
         new(new SortedDictionary<string, string[]>(_values, StringComparer.Ordinal) { [key] = [.. this[key], value] });
 
@@ -85,7 +83,6 @@ internal sealed class Filters
     public bool Has(string key) => _values.ContainsKey(key);
 
     /// <summary>Gets the value of a key that is true or false.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The value. Null if the request does not contain the key.</returns>
     /// <exception cref="EngineApiException">The value is not a boolean, or there are different values.</exception>
     public bool? GetFlag(string key)

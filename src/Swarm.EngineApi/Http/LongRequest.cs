@@ -38,8 +38,6 @@ internal static class LongRequest
         http.RequestServices.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None);
 
     /// <summary>Starts a response without an end. Sends its headers immediately, because clients wait for them.</summary>
-    /// <param name="http">The request.</param>
-    /// <param name="contentType">The type of the body.</param>
     public static async Task StartResponseAsync(HttpContext http, string contentType)
     {
         RemoveLimits(http);

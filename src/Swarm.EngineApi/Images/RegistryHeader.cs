@@ -14,7 +14,6 @@ internal static class RegistryHeader
     public static string Read(EngineRequest request) => request.Http.Request.Headers[Name].ToString();
 
     /// <summary>Decodes credentials.</summary>
-    /// <param name="encoded">The value of the header.</param>
     /// <returns>The credentials. Null if there are none, or if they are not valid. Docker ignores this error, too.</returns>
     public static RegistryCredentials? Decode(string? encoded)
     {

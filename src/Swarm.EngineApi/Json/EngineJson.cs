@@ -64,7 +64,6 @@ internal static class EngineJson
     /// <typeparam name="T">The type of the message. A context must contain it.</typeparam>
     /// <param name="message">The message.</param>
     /// <param name="escapesHtml">True to also escape the special characters of HTML, as Docker does in the events stream only.</param>
-    /// <returns>The bytes.</returns>
     public static ReadOnlyMemory<byte> Write<T>(T message, bool escapesHtml = false)
     {
         var output = new ArrayBufferWriter<byte>();
@@ -83,7 +82,6 @@ internal static class EngineJson
 
     /// <summary>Reads a message. Unknown properties are ignored, and names match in any case, as in Go.</summary>
     /// <typeparam name="T">The type of the message. A context must contain it.</typeparam>
-    /// <param name="text">The JSON text.</param>
     /// <returns>The message. A new one if the text is <c>null</c>.</returns>
     /// <exception cref="EngineApiException">The text is not valid.</exception>
     public static T Read<T>(ReadOnlySpan<byte> text)
@@ -154,7 +152,6 @@ internal sealed partial class DockerJson : JsonSerializerContext;
 /// <summary>Writes labels and options in the order of their names, as Go does. Reads null values as empty texts.</summary>
 internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
 {
-    /// <inheritdoc/>
     public override Dictionary<string, string> Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
         if (reader.TokenType != JsonTokenType.StartObject)
@@ -174,7 +171,6 @@ internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
         return map;
     }
 
-    /// <inheritdoc/>
     public override void Write(Utf8JsonWriter writer, Dictionary<string, string> value, JsonSerializerOptions options)
     {
         writer.WriteStartObject();
@@ -190,20 +186,15 @@ internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
 /// <summary>Reads null as an empty text, as Go does. So the texts of received messages are never null.</summary>
 internal sealed class GoTextConverter : JsonConverter<string>
 {
-    /// <inheritdoc/>
     public override bool HandleNull => true;
 
-    /// <inheritdoc/>
     public override string Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) => reader.GetString() ?? "";
 
-    /// <inheritdoc/>
     public override void Write(Utf8JsonWriter writer, string value, JsonSerializerOptions options) => writer.WriteStringValue(value);
 
-    /// <inheritdoc/>
     public override string ReadAsPropertyName(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.GetString()!;
 
-    /// <inheritdoc/>
     public override void WriteAsPropertyName(Utf8JsonWriter writer, string value, JsonSerializerOptions options) =>
         writer.WritePropertyName(value);
 }
@@ -211,7 +202,6 @@ internal sealed class GoTextConverter : JsonConverter<string>
 /// <summary>Writes numbers with a fraction in the form of Go: 0.00001, not 1E-05. Reads null as 0.</summary>
 internal sealed class GoFloatConverter : JsonConverter<float>
 {
-    /// <inheritdoc/>
     public override bool HandleNull => true;
 
     /// <summary>Formats a number.</summary>
@@ -224,30 +214,24 @@ internal sealed class GoFloatConverter : JsonConverter<float>
             : text.Replace("E-0", "e-", StringComparison.Ordinal).Replace('E', 'e');
     }
 
-    /// <inheritdoc/>
     public override float Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.TokenType == JsonTokenType.Null ? 0 : reader.GetSingle();
 
-    /// <inheritdoc/>
     public override void Write(Utf8JsonWriter writer, float value, JsonSerializerOptions options) => writer.WriteRawValue(Format(value));
 }
 
 /// <summary>
 /// Reads null as the default value, as Go does. Many clients send null for values that they do not set.
 /// </summary>
-/// <typeparam name="T">The type of the value.</typeparam>
 /// <param name="values">Reads and writes all other values.</param>
 internal sealed class NullAsDefaultConverter<T>(JsonConverter<T> values) : JsonConverter<T>
     where T : struct
 {
-    /// <inheritdoc/>
     public override bool HandleNull => true;
 
-    /// <inheritdoc/>
     public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
         reader.TokenType == JsonTokenType.Null ? default : values.Read(ref reader, typeToConvert, options);
 
-    /// <inheritdoc/>
     public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => values.Write(writer, value, options);
 }
 
@@ -267,10 +251,6 @@ internal static class GoJsonErrors
         [typeof(List<string>)] = "[]string",
     };
 
-    /// <summary>Creates the text of the error.</summary>
-    /// <param name="error">The error of the JSON library.</param>
-    /// <param name="text">The body.</param>
-    /// <param name="message">The message in the body.</param>
     public static string Describe(JsonException error, ReadOnlySpan<byte> text, JsonTypeInfo message)
     {
         if (GoJsonSyntax.FindError(text, out int end) is { } syntax)

@@ -6,7 +6,6 @@ namespace Swarm.EngineApi.Json;
 /// <summary>Converts the values of enums into the texts of the Engine API. The texts are the names in lower case.</summary>
 internal static class EnumText
 {
-    /// <summary>Gets the text of a value.</summary>
     public static string Write<T>(T value)
         where T : struct, Enum => value.ToString().ToLowerInvariant();
 
@@ -20,8 +19,6 @@ internal static class EnumText
             : throw EngineApiException.BadRequest($"invalid {what}: \"{text}\"");
 
     /// <summary>Gets the value of a text, in any case. Numbers and empty texts have no value.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="value">The value.</param>
     /// <returns>True if there is such a value.</returns>
     public static bool TryRead<T>(string text, out T value)
         where T : struct, Enum =>
@@ -30,8 +27,6 @@ internal static class EnumText
         && value.ToString().Equals(text, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Reads the values of a filter, in any case.</summary>
-    /// <param name="filters">The filters.</param>
-    /// <param name="key">The key of the filter.</param>
     /// <returns>The values. Empty if the filter accepts all of them.</returns>
     /// <exception cref="EngineApiException">There is no such value. Docker reports this as an error of the server.</exception>
     public static List<T> ReadFilter<T>(Filters filters, string key)

@@ -28,13 +28,10 @@ internal sealed class GoJsonEncoder : JavaScriptEncoder
     /// <summary>Gets the encoder of the events stream. It also escapes the special characters of HTML.</summary>
     public static GoJsonEncoder Html { get; } = new("<>&");
 
-    /// <inheritdoc/>
     public override int MaxOutputCharactersPerInputCharacter => 6;
 
-    /// <inheritdoc/>
     public override bool WillEncode(int unicodeScalar) => unicodeScalar <= char.MaxValue && _escaped.Contains((char)unicodeScalar);
 
-    /// <inheritdoc/>
     public override unsafe int FindFirstCharacterToEncode(char* text, int textLength)
     {
         var characters = new ReadOnlySpan<char>(text, textLength);
@@ -43,7 +40,6 @@ internal sealed class GoJsonEncoder : JavaScriptEncoder
         return invalid < 0 ? escaped : invalid;
     }
 
-    /// <inheritdoc/>
     public override unsafe bool TryEncodeUnicodeScalar(int unicodeScalar, char* buffer, int bufferLength, out int numberOfCharactersWritten)
     {
         var output = new Span<char>(buffer, bufferLength);

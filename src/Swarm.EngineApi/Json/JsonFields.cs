@@ -17,7 +17,6 @@ internal static class JsonFields
     private static readonly JsonDocumentOptions Reading = new() { AllowDuplicateProperties = false };
 
     /// <summary>Parses a text.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>The value. Null if the text is empty or not JSON.</returns>
     public static JsonNode? Parse(ReadOnlySpan<byte> text)
     {

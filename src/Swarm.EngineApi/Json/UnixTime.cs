@@ -61,7 +61,6 @@ internal static class UnixTime
     public static string Format(long time) => string.Create(
         CultureInfo.InvariantCulture, $"{time / NanosecondsPerSecond}.{time % NanosecondsPerSecond:D9}");
 
-    /// <summary>Gets the current time.</summary>
     public static long GetNow(TimeProvider time) => (time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks * NanosecondsPerTick;
 
     /// <summary>Converts the time of a stored object. A missing time becomes 0.</summary>

@@ -23,8 +23,6 @@ internal readonly record struct AddressBlock(IPAddress Address, int Length)
     public static string GetFamily(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6 ? "IPv6" : "IPv4";
 
     /// <summary>Reads a block such as 10.0.0.0/24.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="block">The block.</param>
     /// <returns>True if the text is valid.</returns>
     public static bool TryParse(string text, out AddressBlock block)
     {
@@ -42,8 +40,6 @@ internal readonly record struct AddressBlock(IPAddress Address, int Length)
     }
 
     /// <summary>Reads an address. It must be complete: .NET also accepts short forms such as "1" for 0.0.0.1.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="address">The address.</param>
     /// <returns>True if the text is valid.</returns>
     public static bool TryParseAddress(string text, [NotNullWhen(true)] out IPAddress? address)
     {
@@ -61,7 +57,6 @@ internal readonly record struct AddressBlock(IPAddress Address, int Length)
         return Mask(Address, length).Equals(Mask(other.Address, length));
     }
 
-    /// <inheritdoc/>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Address}/{Length}");
 
     private static IPAddress Mask(IPAddress address, int length)

@@ -37,7 +37,6 @@ internal static class NetworkResourceMapping
         Labels = ObjectMapping.ToMap(network.Spec?.Annotations?.Labels),
     };
 
-    /// <summary>Creates the spec of a new network.</summary>
     public static NetworkSpec ToSpec(DockerNetworkRequest request)
     {
         var spec = new NetworkSpec

@@ -31,7 +31,6 @@ internal static partial class NodeMapping
     }.WithIdAndTimes(node);
 
     /// <summary>Converts the spec of a node.</summary>
-    /// <param name="spec">The spec from the client.</param>
     /// <returns>The spec without the membership, because Docker's API does not have it.</returns>
     /// <exception cref="EngineApiException">The role or the availability is missing, or not valid.</exception>
     public static NodeSpec ToSpec(DockerNodeSpec spec) => new()

@@ -52,7 +52,6 @@ internal sealed record DockerNodeDescription
     [JsonPropertyName("TLSInfo")]
     public DockerTlsInfo TlsInfo { get; set; } = new();
 
-    /// <summary>Gets or sets the storage plugins of the node.</summary>
     [JsonPropertyName("CSIInfo")]
     [OmitEmpty]
     public List<DockerNodeStorage>? CsiInfo { get; set; }

@@ -41,8 +41,6 @@ internal sealed class ReadNodeSpecs
     }
 
     /// <summary>Finds the spec that a client has read.</summary>
-    /// <param name="id">The id of the node.</param>
-    /// <param name="version">The version from the client.</param>
     /// <returns>The spec. Null if nobody has read this version lately.</returns>
     public NodeSpec? Find(string id, ulong version)
     {

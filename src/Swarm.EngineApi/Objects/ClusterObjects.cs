@@ -11,7 +11,6 @@ namespace Swarm.EngineApi.Objects;
 internal static class ClusterObjects
 {
     /// <summary>Finds an object.</summary>
-    /// <typeparam name="T">The kind of object.</typeparam>
     /// <param name="state">The state of the cluster.</param>
     /// <param name="kind">The kind as in Docker's error text, for example <c>service</c>.</param>
     /// <param name="reference">The id or name from the client.</param>
@@ -45,18 +44,12 @@ internal static class ClusterObjects
         where T : class, IStoreObject => objects.OrderBy(static o => o.Id, StringComparer.Ordinal);
 
     /// <summary>Gets whether an object matches the filters for ids, names and labels.</summary>
-    /// <param name="filters">The filters.</param>
-    /// <param name="id">The id of the object.</param>
-    /// <param name="name">The name of the object for clients.</param>
-    /// <param name="annotations">The labels of the object.</param>
     public static bool Matches(Filters filters, string id, string name, Annotations? annotations) =>
         filters.MatchesPrefix("id", id)
         && filters.MatchesPrefix("name", name)
         && filters.MatchesLabels("label", annotations?.Labels);
 
     /// <summary>Gets whether tasks have a runtime that the client requests. By default, Docker lists only containers.</summary>
-    /// <param name="filters">The filters.</param>
-    /// <param name="spec">The spec of the tasks.</param>
     public static bool MatchesRuntime(Filters filters, TaskSpec? spec)
     {
         string name = RuntimeNames.GetFilterName(spec);

@@ -49,16 +49,12 @@ internal static class VersionNames
 
     /// <summary>Gets all versions with a name, the latest last.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="name">The name of the first version.</param>
     public static IReadOnlyList<T> GetVersions<T>(IStoreReader state, string name)
         where T : class, IStoreObject =>
         DataVersion.Sort(state.ByNamePrefix<T>(name).Where(v => DataVersion.Of(GetAnnotations(v)).Name == name));
 
     /// <summary>Gets the name of a secret or config for Docker's clients.</summary>
     /// <typeparam name="T">Secret or config.</typeparam>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="data">The object.</param>
     /// <returns>For example <c>password</c> for the latest version, and <c>password.v1</c> for the first of several versions.</returns>
     public static string Get<T>(IStoreReader state, T data)
         where T : class, IStoreObject
@@ -100,8 +96,6 @@ internal static class VersionNames
     }
 
     /// <summary>Gets whether new data of an object becomes a new version, as with <c>swarmctl stack deploy</c>. Docker rejects it.</summary>
-    /// <param name="stored">The annotations of the object.</param>
-    /// <param name="sent">The annotations from the client.</param>
     /// <returns>True for the objects of stacks.</returns>
     public static bool CanChange(Annotations? stored, Annotations sent) =>
         stored?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true

@@ -108,7 +108,6 @@ internal static class SwarmInfo
     private const string NoLeader = "rpc error: code = Unknown desc = " + LeaderForwarding.NoLeader;
 
     /// <summary>Describes a node.</summary>
-    /// <param name="node">The node.</param>
     public static DockerSwarmInfo Create(SwarmNode node)
     {
         SwarmNodeStatus status = node.Status;

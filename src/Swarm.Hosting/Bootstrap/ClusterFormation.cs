@@ -25,7 +25,6 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
     private readonly string _name = options.NodeName;
     private string _waitReason = "";
 
-    /// <summary>Gets whether this node creates the cluster.</summary>
     public bool IsFirst => string.Equals(_name, options.FirstNode, StringComparison.OrdinalIgnoreCase);
 
     private string FirstNodeName => options.FirstNode.Length > 0 ? $"node '{options.FirstNode}'" : "another node";

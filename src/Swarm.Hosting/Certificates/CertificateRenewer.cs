@@ -18,7 +18,7 @@ internal sealed class CertificateRenewer(
     NodeEnroller enroller,
     NodeCredentialsSource credentials,
     INodeIdentityStore identity,
-    ICertificateIssuer issuer,
+    CertificateIssuer issuer,
     Mailbox mailbox,
     SeededRandom random,
     Func<IReadOnlyList<string>> managers,

@@ -91,7 +91,6 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
     public void OnSessionOpened() => _lostSessions = 0;
 
     /// <summary>The agent lost its session, or could not open one.</summary>
-    /// <param name="cancellationToken">Cancels the discovery.</param>
     public void OnSessionLost(CancellationToken cancellationToken)
     {
         if (_isDiscovering || context.Dependencies.Discovery is not { } discovery || ++_lostSessions < _others.Count)

@@ -80,7 +80,6 @@ internal sealed class WorkerIntroducer : IAsyncDisposable
     /// <summary>Starts to follow the nodes of the cluster.</summary>
     public void Start() => _following = _mailbox.RunAsync(FollowAsync);
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();

@@ -34,7 +34,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// <exception cref="SwarmException">
     /// FailedPrecondition: the directory cannot be created or written, or another node uses it.
     /// </exception>
-    public NodeStateDirectory(string path, ICertificateIssuer issuer)
+    public NodeStateDirectory(string path, CertificateIssuer issuer)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         Path = System.IO.Path.GetFullPath(path);

@@ -151,8 +151,6 @@ internal abstract record LeaseOutput
     internal sealed record Call(IReadOnlyList<string> Names, IReadOnlyList<HeldLease> Released) : LeaseOutput;
 
     /// <summary>Start the work. It ends with WorkEnded.</summary>
-    /// <param name="Name">The name of the work.</param>
-    /// <param name="Term">The number of the term.</param>
     internal sealed record Start(string Name, long Term) : LeaseOutput;
 
     /// <summary>Request the work to stop.</summary>
@@ -161,7 +159,6 @@ internal abstract record LeaseOutput
     internal sealed record Stop(string Name, bool IsShutdown) : LeaseOutput;
 
     /// <summary>Report that the work ignores the stop request, and that another node can now start the same work.</summary>
-    /// <param name="Name">The name of the work.</param>
     internal sealed record ReportOverdue(string Name) : LeaseOutput;
 }
 

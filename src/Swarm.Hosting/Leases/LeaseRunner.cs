@@ -206,8 +206,6 @@ internal sealed class LeaseRunner : IAsyncDisposable
 /// <summary>
 /// One run of leader-only work. The work and the callbacks of its cancellation run in their own mailboxes, because both can block.
 /// </summary>
-/// <param name="mailboxes">Creates the mailboxes.</param>
-/// <param name="name">The name of the work.</param>
 #pragma warning disable CA1001 // A stop request can arrive after the work has ended. So the source of the token is never disposed.
 internal sealed class LeaderOnlyRun(IMailboxFactory mailboxes, string name)
 #pragma warning restore CA1001

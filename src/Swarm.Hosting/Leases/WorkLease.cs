@@ -14,7 +14,6 @@ internal sealed class WorkLease(string name)
     private bool _isOverdue;
     private bool _hasCompleted;
 
-    /// <summary>Gets the name of the work.</summary>
     public string Name => name;
 
     /// <summary>Gets the number of the last term in which the work ran, or in which it could not start. 0 if there was none.</summary>

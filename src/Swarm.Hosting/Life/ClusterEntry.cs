@@ -54,7 +54,6 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     }
 
     /// <summary>Loads the identity from an earlier start.</summary>
-    /// <param name="cancellationToken">Cancels calls to other managers.</param>
     /// <exception cref="SwarmException">The identity cannot be used. The message says what to do.</exception>
     public async Task<NodeLifeInput> LoadAsync(CancellationToken cancellationToken)
     {

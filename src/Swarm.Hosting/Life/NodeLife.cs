@@ -133,7 +133,6 @@ internal sealed partial class NodeLife : IAsyncDisposable
     }
 
     /// <summary>Stops the node permanently.</summary>
-    /// <param name="endTasks">True to stop the tasks of the node.</param>
     public Task StopAsync(bool endTasks)
     {
         TaskCompletionSource ending = _ending ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -141,7 +140,6 @@ internal sealed partial class NodeLife : IAsyncDisposable
         return ending.Task;
     }
 
-    /// <summary>Creates a connection to a manager, for <see cref="SwarmNode.ConnectToManagerAsync"/>.</summary>
     public IRpcConnection ConnectToManager(int attempt)
     {
         if (_context.Credentials.Current is null)
@@ -153,7 +151,6 @@ internal sealed partial class NodeLife : IAsyncDisposable
         return _context.CreateConnector().Connect(managers[attempt % managers.Count], SwarmRoleNames.Manager);
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         _stopping.Dispose();

@@ -27,7 +27,6 @@ internal abstract record NodeLifeInput
     internal sealed record Pause : NodeLifeInput;
 
     /// <summary>The user stops the node permanently.</summary>
-    /// <param name="EndTasks">True to stop the tasks of the node.</param>
     internal sealed record Stop(bool EndTasks) : NodeLifeInput;
 
     /// <summary>The node belongs to a cluster since an earlier start.</summary>
@@ -40,7 +39,6 @@ internal abstract record NodeLifeInput
     internal sealed record NoIdentity : NodeLifeInput;
 
     /// <summary>The node created or joined a cluster.</summary>
-    /// <param name="Role">The role in its certificate.</param>
     internal sealed record Entered(NodeRole Role) : NodeLifeInput
     {
         /// <summary>Gets whether the node joined, although its options allow it to create the cluster.</summary>
@@ -56,7 +54,6 @@ internal abstract record NodeLifeInput
     /// <summary>The agent could not start. Nothing of it is left.</summary>
     internal sealed record AgentFailed(Exception Error) : NodeLifeInput;
 
-    /// <summary>The agent has stopped.</summary>
     internal sealed record AgentStopped : NodeLifeInput;
 
     /// <summary>
@@ -87,8 +84,6 @@ internal abstract record NodeLifeInput
     /// <param name="WithNode">True if they also removed the node from the cluster.</param>
     internal sealed record MemberRemoved(bool WithNode) : NodeLifeInput;
 
-    /// <summary>The node has a new certificate.</summary>
-    /// <param name="Role">The role in the certificate.</param>
     internal sealed record CertificateRenewed(NodeRole Role) : NodeLifeInput;
 
     /// <summary>The agent opened a session, so the node belongs to the cluster.</summary>

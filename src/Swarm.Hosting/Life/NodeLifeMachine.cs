@@ -382,12 +382,10 @@ internal enum PartState
     /// <summary>The part does not exist.</summary>
     Off,
 
-    /// <summary>The part is starting.</summary>
     Starting,
 
     /// <summary>The part is running.</summary>
     On,
 
-    /// <summary>The part is stopping.</summary>
     Stopping,
 }

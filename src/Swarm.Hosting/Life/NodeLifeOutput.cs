@@ -23,7 +23,6 @@ internal abstract record NodeLifeOutput
     internal sealed record StartAgent : NodeLifeOutput;
 
     /// <summary>Stop the agent. Ends with AgentStopped.</summary>
-    /// <param name="EndTasks">True to stop the tasks of the node.</param>
     internal sealed record StopAgent(bool EndTasks) : NodeLifeOutput;
 
     /// <summary>Start the manager part. Ends with ManagerStarted or ManagerFailed.</summary>

@@ -37,7 +37,6 @@ internal sealed class AddressAnnouncer(NodeContext context, ManagerAddress addre
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         _stopping.Cancel();

@@ -324,7 +324,6 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
     public Exception? Failure { get; private set; }
 
     /// <summary>Gets the addresses of the other managers, from the log of this manager.</summary>
-    /// <param name="nodeId">The id of this node.</param>
     public IReadOnlyList<string> GetOthers(string nodeId) => Consensus is { Members: { } members }
         ? [.. members.All.Where(m => m.NodeId != nodeId && m.Addr.Length > 0).Select(m => members.Find(m.RaftId)?.Address ?? m.Addr)]
         : [];

@@ -28,7 +28,6 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
     public static IReadOnlyList<string> DockerFolders { get; } =
         ["/run/docker/plugins", "/etc/docker/plugins", "/usr/lib/docker/plugins"];
 
-    /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken)
     {
         string name = secret.Driver?.Name ?? "";
@@ -143,7 +142,6 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 /// <param name="plugins">Searches for all other drivers.</param>
 internal sealed class SecretDrivers(IReadOnlyDictionary<string, ISecretDriver> own, SecretPlugins plugins) : ISecretDriver
 {
-    /// <inheritdoc/>
     public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken)
     {
         string name = secret.Driver?.Name ?? "";
@@ -181,7 +179,6 @@ internal sealed record SecretPluginRequest
 
     public SecretPluginEndpoint? ServiceEndpointSpec { get; init; }
 
-    /// <summary>Creates the request for a secret of a task.</summary>
     public static SecretPluginRequest Of(SecretSpec secret, ApiTask task) => new()
     {
         SecretName = secret.Annotations?.Name,

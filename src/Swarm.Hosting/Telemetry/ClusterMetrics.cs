@@ -131,9 +131,6 @@ internal static class ClusterProblems
     private const int MaxPerKind = 100;
 
     /// <summary>Gets the problems, each with the number of affected tasks, or 1 for the problem of a node.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="managers">The managers of the cluster.</param>
-    /// <param name="now">The current time.</param>
     public static IEnumerable<KeyValuePair<ClusterProblem, int>> Find(StoreView state, IEnumerable<ManagerMember> managers, DateTimeOffset now) =>
         state.All<Node>().SelectMany(OfNode)
             .Concat(managers.Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)

@@ -56,7 +56,6 @@ internal sealed class LimitedLoggerFactory(ILoggerFactory inner, TimeProvider ti
 /// <summary>The use of a line of the log.</summary>
 internal enum LineUse
 {
-    /// <summary>The line is written.</summary>
     Written,
 
     /// <summary>The line is written. If it repeats, the next ones are hidden for some time.</summary>
@@ -67,7 +66,6 @@ internal enum LineUse
 }
 
 /// <summary>Decides which lines of a log are written: the same line ten times, and after that once in ten minutes. Thread-safe.</summary>
-/// <param name="time">The clock.</param>
 internal sealed class LineLimit(TimeProvider time)
 {
     /// <summary>The number of equal lines that can follow each other without a limit.</summary>
@@ -81,7 +79,6 @@ internal sealed class LineLimit(TimeProvider time)
     private readonly Dictionary<string, Budget> _lines = new(StringComparer.Ordinal);
 
     /// <summary>Counts a line.</summary>
-    /// <param name="line">The text.</param>
     /// <returns>Whether the line is written.</returns>
     public LineUse Use(string line)
     {

@@ -19,8 +19,6 @@ internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string 
     private static readonly string[] NodeStates = [.. Enum.GetNames<NodeStatus.Types.State>().Select(static s => s.ToLowerInvariant())];
     private static readonly string[] TaskStates = [.. Enum.GetNames<TaskState>().Select(static s => s.ToLowerInvariant())];
 
-    /// <summary>Adds the metrics to a meter.</summary>
-    /// <param name="meter">The meter.</param>
     public void AddTo(Meter meter)
     {
         meter.CreateObservableGauge("swarm_node_info", GetInfo, null, "Information related to the swarm");

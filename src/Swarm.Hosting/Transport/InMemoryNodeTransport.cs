@@ -10,10 +10,8 @@ namespace Swarm.Hosting;
 /// <param name="services">The mailbox in which the services of this node run.</param>
 internal sealed class InMemoryNodeTransport(InMemoryHost host, Mailbox services) : INodeTransport
 {
-    /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => host.CreateConnector(trust);
 
-    /// <inheritdoc/>
     public async Task<IAsyncDisposable> ServeAsync(RpcServerOptions options, NodeCredentialsSource credentials, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(options);

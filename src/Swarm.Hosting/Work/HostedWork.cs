@@ -36,7 +36,6 @@ internal static class HostedWork
     }
 
     /// <summary>Creates a hosted service and runs it. Does not log its exception.</summary>
-    /// <typeparam name="T">The type of the service.</typeparam>
     /// <param name="services">The services for the constructor.</param>
     /// <param name="stop">Requests the service to stop.</param>
     /// <returns>Completes after the service has stopped. It has the exception of the service.</returns>

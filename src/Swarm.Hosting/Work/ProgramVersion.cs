@@ -24,8 +24,6 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
     public static ProgramVersion Current { get; } = Find(Assembly.GetEntryAssembly());
 
     /// <summary>Parses a version. The build number after a + is ignored.</summary>
-    /// <param name="text">The text.</param>
-    /// <param name="version">The version.</param>
     /// <returns>False if the text is not a version.</returns>
     public static bool TryParse(string? text, [NotNullWhen(true)] out ProgramVersion? version)
     {
@@ -51,7 +49,6 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
         return true;
     }
 
-    /// <inheritdoc/>
     public int CompareTo(ProgramVersion? other)
     {
         if (other is null)

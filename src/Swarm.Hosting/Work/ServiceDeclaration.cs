@@ -42,10 +42,8 @@ internal sealed class ServiceDeclaration
     /// <summary>Gets the spec to store in the cluster. Do not change it.</summary>
     public ServiceSpec Spec { get; }
 
-    /// <summary>Gets the name of the service.</summary>
     public string Name => Spec.Annotations.Name;
 
-    /// <summary>Gets the version of the declaration.</summary>
     public string Version => _version.ToString();
 
     /// <summary>Gets the label of a node whose program declares this service. Its value is the version.</summary>
@@ -68,7 +66,6 @@ internal sealed class ServiceDeclaration
     }
 
     /// <summary>Replaces all settings of a service by the declared settings, if the declaration is newer.</summary>
-    /// <param name="stored">The spec to change.</param>
     public void ApplyTo(ServiceSpec stored)
     {
         if (GetStatus(stored) != DeclarationStatus.Newer)

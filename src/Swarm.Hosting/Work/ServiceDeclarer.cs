@@ -18,8 +18,6 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>Writes all declared services whose version is higher than the version in the cluster.</summary>
-    /// <param name="services">The services of the cluster.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>
     public async Task DeclareAsync(ServiceOperations services, CancellationToken cancellationToken)
     {
@@ -58,7 +56,6 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
     /// Gets whether the services can be written later without a change of the program: the cluster has no leader yet, or a service needs a
     /// secret, config or network that does not exist yet.
     /// </summary>
-    /// <param name="error">An error of <see cref="DeclareAsync(ServiceOperations, CancellationToken)"/>.</param>
     public static bool CanSucceedLater(SwarmException error) => error.Code is SwarmErrorCode.NotFound
         or SwarmErrorCode.Unavailable or SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown or SwarmErrorCode.DeadlineExceeded;
 
@@ -66,8 +63,6 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
     /// Writes the declared services after the start of the node. An error cannot end the start of the host any longer. So this method logs
     /// each error, and tries again while the node is a manager.
     /// </summary>
-    /// <param name="node">The node.</param>
-    /// <param name="cancellationToken">Cancels the operation.</param>
     /// <exception cref="OperationCanceledException">The operation was cancelled.</exception>
     public async Task DeclareInBackgroundAsync(SwarmNode node, CancellationToken cancellationToken)
     {

@@ -62,7 +62,6 @@ internal static class BackupContent
         .Concat(chunk.Extensions).Concat(chunk.Resources).Concat(chunk.Networks).Concat(chunk.Secrets)
         .Concat(chunk.Configs).Concat(chunk.Volumes).Concat(chunk.Services);
 
-    /// <summary>Creates the header of a backup.</summary>
     public static BackupHead CreateHeader(StoreView state, DateTimeOffset now, string program)
     {
         Cluster? cluster = state.All<Cluster>().FirstOrDefault();

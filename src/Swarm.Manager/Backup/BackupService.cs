@@ -60,7 +60,6 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         _logger = logger ?? NullLogger.Instance;
     }
 
-    /// <inheritdoc/>
     public override async Task Save(SaveRequest request, IServerStreamWriter<BackupPart> responseStream, ServerCallContext context)
     {
         StoreView state = await _read(context.CancellationToken);
@@ -83,7 +82,6 @@ internal sealed class BackupService : Api.Ext.Backup.BackupBase
         }
     }
 
-    /// <inheritdoc/>
     public override async Task<RestoreResponse> Restore(IAsyncStreamReader<RestoreRequest> requestStream, ServerCallContext context)
     {
         if (Interlocked.Exchange(ref _restoring, 1) != 0)

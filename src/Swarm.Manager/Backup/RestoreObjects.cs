@@ -88,7 +88,6 @@ internal static class RestoreObjects
         }
     }
 
-    /// <summary>Creates the store action that creates the object.</summary>
     public static StoreAction ToAction(IStoreObject o)
     {
         StoreAction action = o switch

@@ -21,7 +21,6 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
     private const string NoCluster = "this manager has no cluster yet. Try again in a moment";
 
     /// <summary>Executes the restore.</summary>
-    /// <param name="state">The current state.</param>
     /// <exception cref="SwarmException">The restore failed. The message says how many objects were restored.</exception>
     public async Task<RestoreResponse> ExecuteAsync(StoreView state)
     {

@@ -81,7 +81,6 @@ internal sealed class RestoreSet(int maxBytes) : IDisposable
         BackupId = Convert.ToHexStringLower(_check.Digest().AsSpan(0, 16));
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _check.Dispose();
 
     private static SwarmException Incomplete(string problem) =>

@@ -21,13 +21,10 @@ internal sealed class BlacklistPruning : IController
 
     private readonly WorkQueue<string> _work = new();
 
-    /// <inheritdoc/>
     public string Name => "blacklist";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Cluster>(cluster => _work.Add(cluster.Id));
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.New is Cluster cluster
@@ -37,7 +34,6 @@ internal sealed class BlacklistPruning : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         foreach (string id in context.DueTimers)

@@ -23,13 +23,11 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     private IStoreReader? _view;
     private bool _isLeader;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Cluster];
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_retries.Next, _waitLimits.Next);
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
     /// <summary>This manager became the leader.</summary>
@@ -98,8 +96,6 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     }
 
     /// <summary>Processes that an external authority could not sign a request now. The request is tried again later.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="now">The current time.</param>
     public void OnSignatureDelayed(CaOutput.Sign request, DateTimeOffset now)
     {
         if (_inProgress.Remove(request.NodeId))

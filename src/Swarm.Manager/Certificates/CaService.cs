@@ -12,15 +12,12 @@ namespace Swarm.Manager;
 /// The gRPC service that returns the root certificate to all callers, and the unlock key to managers. It reads the committed state.
 /// Thread-safe.
 /// </summary>
-/// <param name="writer">The writer of the store.</param>
 internal sealed class CaService(StoreWriter writer) : CA.CABase
 {
-    /// <inheritdoc/>
     public override Task<GetRootCACertificateResponse> GetRootCACertificate(
         GetRootCACertificateRequest request, ServerCallContext context) =>
         Task.FromResult(new GetRootCACertificateResponse { Certificate = GetCluster(writer).RootCa.CaCert });
 
-    /// <inheritdoc/>
     public override Task<GetUnlockKeyResponse> GetUnlockKey(GetUnlockKeyRequest request, ServerCallContext context)
     {
         Cluster cluster = GetCluster(writer);

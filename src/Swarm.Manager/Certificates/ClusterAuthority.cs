@@ -17,7 +17,7 @@ internal static class ClusterAuthority
     /// <param name="state">The cluster state. It can contain cross certificates for nodes that trust only a former root.</param>
     /// <returns>The certificate authority. While the cluster changes its root, the new root signs.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the cluster has no key.</exception>
-    public static ClusterCa Open(ICertificateIssuer issuer, Cluster cluster, IStoreReader state) =>
+    public static ClusterCa Open(CertificateIssuer issuer, Cluster cluster, IStoreReader state) =>
         Open(issuer, cluster, FormerRoots.Read(state));
 
     /// <summary>Creates the certificate authority from the root certificate and key of a cluster.</summary>
@@ -26,7 +26,7 @@ internal static class ClusterAuthority
     /// <param name="crossCertificates">The cross certificates for nodes that trust only a former root, in PEM.</param>
     /// <returns>The certificate authority. While the cluster changes its root, the new root signs.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.FailedPrecondition"/>: the cluster has no key.</exception>
-    public static ClusterCa Open(ICertificateIssuer issuer, Cluster cluster, ByteString crossCertificates)
+    public static ClusterCa Open(CertificateIssuer issuer, Cluster cluster, ByteString crossCertificates)
     {
         RootCA root = cluster.RootCa ?? new RootCA();
         (ByteString certificate, ByteString key) = root.RootRotation is { } next ? (next.CaCert, next.CaKey) : (root.CaCert, root.CaKey);
@@ -51,14 +51,12 @@ internal static class ClusterAuthority
     /// Gets the roots that a new client must trust. While the cluster changes its root, these are both roots. So the client also works
     /// after the change.
     /// </summary>
-    /// <param name="cluster">The cluster object.</param>
     /// <returns>The root certificates in PEM.</returns>
     public static ByteString GetClientRoots(Cluster cluster) => cluster.RootCa?.RootRotation is { } next
         ? ByteString.CopyFrom([.. cluster.RootCa.CaCert.Span, .. next.CaCert.Span])
         : cluster.RootCa?.CaCert ?? ByteString.Empty;
 
     /// <summary>Gets the digest of the newest root certificate. It identifies the root that new clients trust.</summary>
-    /// <param name="cluster">The cluster object.</param>
     /// <returns><c>sha256:</c> and 64 hexadecimal digits.</returns>
     public static string GetNewestRootDigest(Cluster cluster) => ClusterCa.DigestOf(
         PemCertificates.Normalize(cluster.RootCa?.RootRotation?.CaCert ?? cluster.RootCa?.CaCert ?? ByteString.Empty));

@@ -10,10 +10,9 @@ namespace Swarm.Manager;
 /// <summary>Signs certificates with the external authorities of a cluster. Thread-safe.</summary>
 /// <param name="authority">Connects to external authorities. Null if this manager cannot do this.</param>
 /// <param name="issuer">Checks the new certificates.</param>
-internal sealed class ExternalSigner(IExternalAuthority? authority, ICertificateIssuer issuer)
+internal sealed class ExternalSigner(IExternalAuthority? authority, CertificateIssuer issuer)
 {
     /// <summary>Gets the addresses of the authorities that sign certificates of a cluster now.</summary>
-    /// <param name="cluster">The cluster.</param>
     /// <returns>The addresses, in the order in which they must be tried. Empty if the cluster signs with its own key.</returns>
     public static IReadOnlyList<Uri> GetAddresses(Cluster cluster)
     {

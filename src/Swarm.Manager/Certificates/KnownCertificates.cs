@@ -26,7 +26,7 @@ internal static class KnownCertificates
     /// True if the cluster issued exactly this certificate to the node, and the node has not used a newer certificate yet. Also true for a
     /// certificate in <see cref="Label"/>, if it gives the node no other role than it has.
     /// </returns>
-    public static bool Contains(ICertificateIssuer issuer, Node? node, ByteString certificatePem)
+    public static bool Contains(CertificateIssuer issuer, Node? node, ByteString certificatePem)
     {
         if (node is null)
         {
@@ -67,7 +67,6 @@ internal static class KnownCertificates
     /// <summary>Adds the certificate of a session to the description that the node sent.</summary>
     /// <param name="sent">The description. If it already contains <see cref="Label"/>, the label is replaced.</param>
     /// <param name="digest">The digest of the certificate with which the node called. Empty if it is unknown.</param>
-    /// <returns>The description for <see cref="Complete"/>.</returns>
     public static NodeDescription AddSession(NodeDescription sent, string digest) =>
         GetLabel(sent) == digest ? sent : WithLabel(sent, digest);
 
@@ -75,8 +74,6 @@ internal static class KnownCertificates
     /// Keeps <see cref="Label"/> only while the node does not use the last certificate that the cluster issued to it. Without the label, the
     /// managers could reject the node when it connects again to get its new certificate.
     /// </summary>
-    /// <param name="stored">The stored node.</param>
-    /// <param name="next">The new description of the node, from <see cref="AddSession"/>.</param>
     /// <returns>The description to store.</returns>
     public static NodeDescription Complete(Node stored, NodeDescription next)
     {

@@ -27,7 +27,7 @@ internal static class ManagerCertificate
     /// external authority did not issue the certificate.
     /// </exception>
     public static async Task<NodeCredentials> IssueAsync(
-        ICertificateIssuer issuer,
+        CertificateIssuer issuer,
         IExternalAuthority? external,
         StoreView state,
         NodeCredentials expired,

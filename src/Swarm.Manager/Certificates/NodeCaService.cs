@@ -20,7 +20,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
 {
     private readonly StoreWriter _writer;
     private readonly CaOptions _options;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly CaCore _core;
     private readonly Reactor _reactor;
     private readonly ExternalSigner _external;
@@ -38,7 +38,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     public NodeCaService(
         StoreWriter writer,
         CaOptions options,
-        ICertificateIssuer issuer,
+        CertificateIssuer issuer,
         Mailbox mailbox,
         ILogger? logger = null,
         IExternalAuthority? external = null)
@@ -57,7 +57,6 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    /// <inheritdoc/>
     public override Task<IssueNodeCertificateResponse> IssueNodeCertificate(
         IssueNodeCertificateRequest request, ServerCallContext context)
     {
@@ -81,7 +80,6 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
             context.CancellationToken);
     }
 
-    /// <inheritdoc/>
     public override Task<NodeCertificateStatusResponse> NodeCertificateStatus(
         NodeCertificateStatusRequest request, ServerCallContext context)
     {
@@ -101,7 +99,6 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         });
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _reactor.FailCallsAsync(SwarmErrorCode.Unavailable, "this manager is stopping. Try another manager");

@@ -47,7 +47,6 @@ internal sealed class InsertionOrderSet<T> : IEnumerable<T>
         _order.RemoveRange(kept, _order.Count - kept);
     }
 
-    /// <inheritdoc/>
     public IEnumerator<T> GetEnumerator() => _order.GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();

@@ -13,7 +13,6 @@ internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsync
     private readonly Lock _gate = new();
     private bool _isClosed;
 
-    /// <inheritdoc/>
     public void Post(Action work)
     {
         lock (_gate)
@@ -37,7 +36,6 @@ internal sealed class MailboxWorkQueue(Mailbox mailbox) : IRaftWorkQueue, IAsync
     }
 
     /// <summary>Creates all work queues of a Raft node, each with its own mailbox.</summary>
-    /// <param name="mailboxes">Creates the mailboxes.</param>
     /// <returns>The work queues. The Raft node closes them when it stops.</returns>
     public static RaftWorkQueues CreateAll(IMailboxFactory mailboxes)
     {

@@ -98,13 +98,11 @@ internal sealed class ManagerConsensus : ClusterLog
     public Func<CancellationToken, Task<IReadOnlyList<string>>> FindManagers { get; set; } =
         static _ => Task.FromResult<IReadOnlyList<string>>([]);
 
-    /// <summary>The Raft id of this manager.</summary>
     public ulong RaftId => Node.Id;
 
     /// <summary>The members of the Raft group.</summary>
     public RaftMemberTable Members { get; }
 
-    /// <summary>The Raft node of this manager.</summary>
     public RaftNode Node { get; }
 
     /// <summary>Connects the store to the replicated log.</summary>
@@ -128,7 +126,6 @@ internal sealed class ManagerConsensus : ClusterLog
 
     internal IRpcConnector Connector { get; }
 
-    /// <inheritdoc/>
     public override async ValueTask DisposeAsync()
     {
         if (_disposed)

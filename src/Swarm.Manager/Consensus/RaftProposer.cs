@@ -58,7 +58,6 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         _node = node;
     }
 
-    /// <inheritdoc/>
     public void Start(ILogListener listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
@@ -66,7 +65,6 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         (_node ?? throw new InvalidOperationException("Call Attach before Start.")).Start();
     }
 
-    /// <inheritdoc/>
     public void Propose(StoreProposal proposal)
     {
         ArgumentNullException.ThrowIfNull(proposal);
@@ -87,14 +85,12 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         _node!.ProposeAt(term, proposal.Index, request.ToByteArray(), EntryType.Normal, _ => OnRejected(term));
     }
 
-    /// <inheritdoc/>
     public void StepDown(ulong term, string reason) => _node!.StepDown(term);
 
     /// <summary>
     /// Returns the state for a linearizable read. It includes all changes that any manager acknowledged before the call (Raft thesis §6.4).
     /// Works on every manager.
     /// </summary>
-    /// <param name="cancellationToken">Cancels the wait.</param>
     /// <returns>The state.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotLeader"/>: no leader responded within two election timeouts.
     /// <see cref="SwarmErrorCode.Unavailable"/>: too many reads are waiting, or the Raft node of this manager has stopped.</exception>

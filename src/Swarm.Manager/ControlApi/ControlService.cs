@@ -24,7 +24,7 @@ namespace Swarm.Manager;
 internal sealed class ControlService : Control.ControlBase
 {
     private readonly StoreWriter _writer;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly ControlServiceOptions _options;
     private readonly ManagerStatusList _managers;
     private readonly StateReader _state;
@@ -42,7 +42,7 @@ internal sealed class ControlService : Control.ControlBase
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     public ControlService(
         StoreWriter writer,
-        ICertificateIssuer issuer,
+        CertificateIssuer issuer,
         ControlServiceOptions? options = null,
         ManagerStatusList? managers = null,
         Func<CancellationToken, Task<StoreView>>? read = null,
@@ -60,15 +60,12 @@ internal sealed class ControlService : Control.ControlBase
         _options.Validate();
     }
 
-    /// <inheritdoc/>
     public override async Task<GetNodeResponse> GetNode(GetNodeRequest request, ServerCallContext context) =>
         new() { Node = _managers.WithManagerStatus(Read<Node>(await StateAsync(context), request.NodeId)) };
 
-    /// <inheritdoc/>
     public override async Task<ListNodesResponse> ListNodes(ListNodesRequest request, ServerCallContext context) =>
         new() { Nodes = { Limit(ListFilter.Nodes(await StateAsync(context), request.Filters ?? new()).Select(_managers.WithManagerStatus)) } };
 
-    /// <inheritdoc/>
     public override Task<UpdateNodeResponse> UpdateNode(UpdateNodeRequest request, ServerCallContext context)
     {
         RequireId<Node>(request.NodeId);
@@ -84,42 +81,34 @@ internal sealed class ControlService : Control.ControlBase
             (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveNodeResponse> RemoveNode(RemoveNodeRequest request, ServerCallContext context) =>
         RemoveAsync<Node, RemoveNodeResponse>(
             request.NodeId, context, (tx, node) => NodeCommands.Remove(tx, node, request.Force, _issuer, _managers.Members));
 
-    /// <inheritdoc/>
     public override async Task<GetTaskResponse> GetTask(GetTaskRequest request, ServerCallContext context) =>
         new() { Task = Read<ApiTask>(await StateAsync(context), request.TaskId) };
 
-    /// <inheritdoc/>
     public override async Task<ListTasksResponse> ListTasks(ListTasksRequest request, ServerCallContext context) =>
         new() { Tasks = { Limit(ListFilter.Tasks(await StateAsync(context), request.Filters ?? new())) } };
 
-    /// <inheritdoc/>
     public override Task<RemoveTaskResponse> RemoveTask(RemoveTaskRequest request, ServerCallContext context) =>
         RemoveAsync<ApiTask, RemoveTaskResponse>(request.TaskId, context, static (tx, task) => tx.Remove<ApiTask>(task.Id));
 
-    /// <inheritdoc/>
     public override async Task<GetServiceResponse> GetService(GetServiceRequest request, ServerCallContext context)
     {
         Service service = Read<Service>(await StateAsync(context), request.ServiceId);
         return new GetServiceResponse { Service = request.InsertDefaults ? ServiceDefaults.Fill(service) : service };
     }
 
-    /// <inheritdoc/>
     public override async Task<ListServicesResponse> ListServices(ListServicesRequest request, ServerCallContext context) =>
         new() { Services = { Limit(ListFilter.Services(await StateAsync(context), request.Filters ?? new())) } };
 
-    /// <inheritdoc/>
     public override async Task<ListServiceStatusesResponse> ListServiceStatuses(ListServiceStatusesRequest request, ServerCallContext context)
     {
         StoreView state = await StateAsync(context);
         return new() { Statuses = { Limit(request.Services.Select(id => ServiceStatuses.CountTasks(state, id))) } };
     }
 
-    /// <inheritdoc/>
     public override Task<CreateServiceResponse> CreateService(CreateServiceRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
@@ -133,7 +122,6 @@ internal sealed class ControlService : Control.ControlBase
             static (Service o) => new CreateServiceResponse { Service = o });
     }
 
-    /// <inheritdoc/>
     public override Task<UpdateServiceResponse> UpdateService(UpdateServiceRequest request, ServerCallContext context)
     {
         RequireId<Service>(request.ServiceId);
@@ -164,7 +152,6 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<RemoveServiceResponse> RemoveService(RemoveServiceRequest request, ServerCallContext context) =>
         RemoveAsync<Service, RemoveServiceResponse>(request.ServiceId, context, static (tx, service) => tx.Remove<Service>(service.Id));
 
-    /// <inheritdoc/>
     public override async Task<GetNetworkResponse> GetNetwork(GetNetworkRequest request, ServerCallContext context)
     {
         StoreView state = await StateAsync(context);
@@ -172,18 +159,15 @@ internal sealed class ControlService : Control.ControlBase
         return new GetNetworkResponse { Network = ReadNetwork(state, request.NetworkId, request.Name) };
     }
 
-    /// <inheritdoc/>
     public override async Task<ListNetworksResponse> ListNetworks(ListNetworksRequest request, ServerCallContext context) =>
         new() { Networks = { Limit(ListFilter.Networks(await StateAsync(context), request.Filters ?? new())) } };
 
-    /// <inheritdoc/>
     public override Task<CreateNetworkResponse> CreateNetwork(CreateNetworkRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
         return WriteAsync(context, tx => NetworkCommands.Create(tx, request.Spec), static (Network o) => new CreateNetworkResponse { Network = o });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveNetworkResponse> RemoveNetwork(RemoveNetworkRequest request, ServerCallContext context)
     {
         RequireId<Network>(request.NetworkId + request.Name);
@@ -194,15 +178,12 @@ internal sealed class ControlService : Control.ControlBase
         });
     }
 
-    /// <inheritdoc/>
     public override async Task<GetClusterResponse> GetCluster(GetClusterRequest request, ServerCallContext context) =>
         new() { Cluster = Redaction.Cluster(Read<Cluster>(await StateAsync(context), request.ClusterId)) };
 
-    /// <inheritdoc/>
     public override async Task<ListClustersResponse> ListClusters(ListClustersRequest request, ServerCallContext context) =>
         new() { Clusters = { Limit(ListFilter.Clusters(await StateAsync(context), request.Filters ?? new()).Select(Redaction.Cluster)) } };
 
-    /// <inheritdoc/>
     public override async Task<UpdateClusterResponse> UpdateCluster(UpdateClusterRequest request, ServerCallContext context)
     {
         RequireId<Cluster>(request.ClusterId);
@@ -233,15 +214,12 @@ internal sealed class ControlService : Control.ControlBase
             static (Cluster o) => new UpdateClusterResponse { Cluster = Redaction.Cluster(o) });
     }
 
-    /// <inheritdoc/>
     public override async Task<GetSecretResponse> GetSecret(GetSecretRequest request, ServerCallContext context) =>
         new() { Secret = Redaction.Secret(Read<Secret>(await StateAsync(context), request.SecretId)) };
 
-    /// <inheritdoc/>
     public override async Task<ListSecretsResponse> ListSecrets(ListSecretsRequest request, ServerCallContext context) =>
         new() { Secrets = { Limit(ListFilter.Secrets(await StateAsync(context), request.Filters ?? new()).Select(Redaction.Secret)) } };
 
-    /// <inheritdoc/>
     public override Task<CreateSecretResponse> CreateSecret(CreateSecretRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
@@ -251,7 +229,6 @@ internal sealed class ControlService : Control.ControlBase
             static (Secret o) => new CreateSecretResponse { Secret = Redaction.Secret(o) });
     }
 
-    /// <inheritdoc/>
     public override Task<UpdateSecretResponse> UpdateSecret(UpdateSecretRequest request, ServerCallContext context)
     {
         RequireId<Secret>(request.SecretId);
@@ -262,19 +239,15 @@ internal sealed class ControlService : Control.ControlBase
             static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveSecretResponse> RemoveSecret(RemoveSecretRequest request, ServerCallContext context) =>
         RemoveAsync<Secret, RemoveSecretResponse>(request.SecretId, context, SecretAndConfigCommands.Remove);
 
-    /// <inheritdoc/>
     public override async Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context) =>
         new() { Config = Read<Config>(await StateAsync(context), request.ConfigId) };
 
-    /// <inheritdoc/>
     public override async Task<ListConfigsResponse> ListConfigs(ListConfigsRequest request, ServerCallContext context) =>
         new() { Configs = { Limit(ListFilter.Configs(await StateAsync(context), request.Filters ?? new())) } };
 
-    /// <inheritdoc/>
     public override Task<CreateConfigResponse> CreateConfig(CreateConfigRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
@@ -284,7 +257,6 @@ internal sealed class ControlService : Control.ControlBase
             static (Config o) => new CreateConfigResponse { Config = o });
     }
 
-    /// <inheritdoc/>
     public override Task<UpdateConfigResponse> UpdateConfig(UpdateConfigRequest request, ServerCallContext context)
     {
         RequireId<Config>(request.ConfigId);
@@ -295,15 +267,12 @@ internal sealed class ControlService : Control.ControlBase
             static (Config o) => new UpdateConfigResponse { Config = o });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveConfigResponse> RemoveConfig(RemoveConfigRequest request, ServerCallContext context) =>
         RemoveAsync<Config, RemoveConfigResponse>(request.ConfigId, context, SecretAndConfigCommands.Remove);
 
-    /// <inheritdoc/>
     public override async Task<GetExtensionResponse> GetExtension(GetExtensionRequest request, ServerCallContext context) =>
         new() { Extension = Read<Extension>(await StateAsync(context), request.ExtensionId) };
 
-    /// <inheritdoc/>
     public override Task<CreateExtensionResponse> CreateExtension(CreateExtensionRequest request, ServerCallContext context)
     {
         SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
@@ -314,19 +283,15 @@ internal sealed class ControlService : Control.ControlBase
             static (Extension o) => new CreateExtensionResponse { Extension = o });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveExtensionResponse> RemoveExtension(RemoveExtensionRequest request, ServerCallContext context) =>
         RemoveAsync<Extension, RemoveExtensionResponse>(request.ExtensionId, context, ResourceCommands.Remove);
 
-    /// <inheritdoc/>
     public override async Task<GetResourceResponse> GetResource(GetResourceRequest request, ServerCallContext context) =>
         new() { Resource = Read<Resource>(await StateAsync(context), request.ResourceId) };
 
-    /// <inheritdoc/>
     public override async Task<ListResourcesResponse> ListResources(ListResourcesRequest request, ServerCallContext context) =>
         new() { Resources = { Limit(ListFilter.Resources(await StateAsync(context), request.Filters ?? new())) } };
 
-    /// <inheritdoc/>
     public override Task<CreateResourceResponse> CreateResource(CreateResourceRequest request, ServerCallContext context)
     {
         SpecRules.NamePresent.Require(request.Annotations is { Name.Length: > 0 });
@@ -342,7 +307,6 @@ internal sealed class ControlService : Control.ControlBase
             static (Resource o) => new CreateResourceResponse { Resource = o });
     }
 
-    /// <inheritdoc/>
     public override Task<UpdateResourceResponse> UpdateResource(UpdateResourceRequest request, ServerCallContext context)
     {
         RequireId<Resource>(request.ResourceId);
@@ -352,26 +316,21 @@ internal sealed class ControlService : Control.ControlBase
             static (Resource o) => new UpdateResourceResponse { Resource = o });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveResourceResponse> RemoveResource(RemoveResourceRequest request, ServerCallContext context) =>
         RemoveAsync<Resource, RemoveResourceResponse>(request.ResourceId, context, ResourceCommands.Remove);
 
-    /// <inheritdoc/>
     public override async Task<GetVolumeResponse> GetVolume(GetVolumeRequest request, ServerCallContext context) =>
         new() { Volume = Read<Volume>(await StateAsync(context), request.VolumeId) };
 
-    /// <inheritdoc/>
     public override async Task<ListVolumesResponse> ListVolumes(ListVolumesRequest request, ServerCallContext context) =>
         new() { Volumes = { Limit(ListFilter.Volumes(await StateAsync(context), request.Filters ?? new())) } };
 
-    /// <inheritdoc/>
     public override Task<CreateVolumeResponse> CreateVolume(CreateVolumeRequest request, ServerCallContext context)
     {
         SpecValidator.Validate(request.Spec);
         return WriteAsync(context, tx => VolumeCommands.Create(tx, request.Spec), static (Volume o) => new CreateVolumeResponse { Volume = o });
     }
 
-    /// <inheritdoc/>
     public override Task<UpdateVolumeResponse> UpdateVolume(UpdateVolumeRequest request, ServerCallContext context)
     {
         RequireId<Volume>(request.VolumeId);
@@ -382,7 +341,6 @@ internal sealed class ControlService : Control.ControlBase
             static (Volume o) => new UpdateVolumeResponse { Volume = o });
     }
 
-    /// <inheritdoc/>
     public override Task<RemoveVolumeResponse> RemoveVolume(RemoveVolumeRequest request, ServerCallContext context) =>
         RemoveAsync<Volume, RemoveVolumeResponse>(request.VolumeId, context, (tx, volume) => VolumeCommands.Remove(tx, volume, request.Force));
 

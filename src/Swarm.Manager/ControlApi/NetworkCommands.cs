@@ -15,8 +15,6 @@ namespace Swarm.Manager.ControlApi;
 internal static class NetworkCommands
 {
     /// <summary>Creates a network from a valid spec. The allocator then adds its addresses.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="spec">The spec.</param>
     /// <returns>The id of the new network.</returns>
     public static string Create(IStoreTransaction tx, NetworkSpec spec)
     {
@@ -38,8 +36,6 @@ internal static class NetworkCommands
     }
 
     /// <summary>Removes a network that nothing uses.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="network">The network.</param>
     public static void Remove(IStoreTransaction tx, Network network)
     {
         Annotations? annotations = network.Spec?.Annotations;

@@ -52,7 +52,7 @@ internal static class NodeCommands
     /// <param name="force">True to also remove a node that is READY.</param>
     /// <param name="issuer">Reads the node's certificate.</param>
     /// <param name="members">The managers and their status. Empty if the status is unknown.</param>
-    public static void Remove(IStoreTransaction tx, Node node, bool force, ICertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
+    public static void Remove(IStoreTransaction tx, Node node, bool force, CertificateIssuer issuer, IReadOnlyList<ManagerMember> members)
     {
         // A node that was promoted but has not joined the Raft group has no vote. It can be removed.
         bool isMember = members.Count > 0
@@ -70,7 +70,7 @@ internal static class NodeCommands
         HostnameClaims.Release(tx, node.Id);
     }
 
-    private static void Blacklist(IStoreTransaction tx, Node node, ICertificateIssuer issuer)
+    private static void Blacklist(IStoreTransaction tx, Node node, CertificateIssuer issuer)
     {
         if (tx.All<Cluster>().FirstOrDefault() is { } cluster)
         {
@@ -78,7 +78,7 @@ internal static class NodeCommands
         }
     }
 
-    private static DateTimeOffset? NotAfter(Node node, Cluster cluster, ICertificateIssuer issuer)
+    private static DateTimeOffset? NotAfter(Node node, Cluster cluster, CertificateIssuer issuer)
     {
         if (node.Certificate is not { Certificate_.IsEmpty: false } stored)
         {

@@ -9,7 +9,6 @@ namespace Swarm.Manager.ControlApi;
 internal static class Redaction
 {
     /// <summary>Removes all keys from a cluster. Its spec, root certificate, join tokens and network settings remain.</summary>
-    /// <param name="cluster">The stored cluster.</param>
     /// <returns>A copy for a response.</returns>
     public static Cluster Cluster(Cluster cluster)
     {
@@ -32,7 +31,6 @@ internal static class Redaction
     }
 
     /// <summary>Removes the data from a secret.</summary>
-    /// <param name="secret">The stored secret.</param>
     /// <returns>A copy for a response.</returns>
     public static Secret Secret(Secret secret) => secret.WithSpec(secret.Spec?.WithData(ByteString.Empty));
 }

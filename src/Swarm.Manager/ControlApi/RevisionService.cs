@@ -25,7 +25,6 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
         (_writer, _managers) = (writer, managers);
     }
 
-    /// <inheritdoc/>
     public override Task<RollBackToRevisionResponse> RollBack(RollBackToRevisionRequest request, ServerCallContext context)
     {
         RequestedObjects.RequireId<Service>(request.ServiceId);

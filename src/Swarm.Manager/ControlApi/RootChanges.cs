@@ -15,7 +15,7 @@ namespace Swarm.Manager;
 /// <param name="issuer">Creates and checks certificates.</param>
 /// <param name="external">Signs with external authorities.</param>
 /// <param name="time">The clock.</param>
-internal sealed class RootChanges(ICertificateIssuer issuer, ExternalSigner external, TimeProvider time)
+internal sealed class RootChanges(CertificateIssuer issuer, ExternalSigner external, TimeProvider time)
 {
     // A root that expires soon would need the next change immediately.
     private static readonly TimeSpan MinValidity = TimeSpan.FromDays(365);

@@ -13,8 +13,6 @@ namespace Swarm.Manager.ControlApi;
 internal static class ServiceCommands
 {
     /// <summary>Creates a service from a valid spec.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="spec">The spec.</param>
     /// <returns>The id of the new service.</returns>
     public static string Create(IStoreTransaction tx, ServiceSpec spec)
     {
@@ -34,9 +32,6 @@ internal static class ServiceCommands
     }
 
     /// <summary>Changes the spec of a service. The old spec becomes the previous spec.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="stored">The service.</param>
-    /// <param name="spec">A valid spec.</param>
     /// <returns>The changed service. The caller must write it.</returns>
     public static Service Update(IStoreTransaction tx, Service stored, ServiceSpec spec)
     {
@@ -55,8 +50,6 @@ internal static class ServiceCommands
     }
 
     /// <summary>Swaps the current and the previous spec of a service, with their versions.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="stored">The service.</param>
     /// <returns>The changed service. The caller must write it.</returns>
     public static Service RollBack(IStoreTransaction tx, Service stored)
     {
@@ -65,9 +58,6 @@ internal static class ServiceCommands
     }
 
     /// <summary>Returns a service to one of its revisions. The current spec becomes the previous spec.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="stored">The service.</param>
-    /// <param name="number">The number of the revision.</param>
     /// <returns>The changed service. The caller must write it. Null if the service already has this revision.</returns>
     public static Service? RollBack(IStoreTransaction tx, Service stored, ulong number)
     {

@@ -10,7 +10,6 @@ namespace Swarm.Manager.ControlApi;
 internal static class ServiceDefaults
 {
     /// <summary>Adds the default values to the spec of a service.</summary>
-    /// <param name="service">The stored service.</param>
     /// <returns>A copy with SwarmKit's defaults for all values that are not set.</returns>
     public static Service Fill(Service service)
     {

@@ -14,7 +14,6 @@ internal static class ServiceStatuses
     /// <summary>Counts the tasks of a service.</summary>
     /// <param name="state">The store.</param>
     /// <param name="serviceId">The id of the service. If the service does not exist, all counts are 0.</param>
-    /// <returns>The counts.</returns>
     public static ServiceStatus CountTasks(IStoreReader state, string serviceId)
     {
         var status = new ServiceStatus { ServiceId = serviceId };

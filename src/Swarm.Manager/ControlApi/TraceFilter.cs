@@ -11,7 +11,6 @@ namespace Swarm.Manager.ControlApi;
 /// Server interceptor that stores the trace of a call in the service that the call creates or changes. So the trace includes the start of
 /// the tasks. Without a trace, it removes the trace of an earlier call. Thread-safe.
 /// </summary>
-/// <param name="time">The clock.</param>
 internal sealed class TraceFilter(TimeProvider time) : Interceptor
 {
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(

@@ -13,7 +13,6 @@ internal abstract record DispatcherCommand(string Name)
 {
     public abstract void Apply(IStoreTransaction transaction);
 
-    /// <summary>The new status of a node.</summary>
     public sealed record NodeWrite(string NodeId, NodeStatus.Types.State State, string Message, string? Addr, NodeDescription? Description)
     {
         /// <summary>The number of retries after errors.</summary>
@@ -26,7 +25,6 @@ internal abstract record DispatcherCommand(string Name)
     /// <summary>Writes the status of nodes, and their descriptions if they are set.</summary>
     public sealed record WriteNodes(IReadOnlyList<NodeWrite> Nodes) : DispatcherCommand("dispatcher.nodes")
     {
-        /// <inheritdoc/>
         public override void Apply(IStoreTransaction transaction)
         {
             foreach (NodeWrite write in Nodes)
@@ -80,7 +78,6 @@ internal abstract record DispatcherCommand(string Name)
     /// <summary>Writes task statuses. Ignores a status that is unchanged, or that would move the task back to an earlier state.</summary>
     public sealed record WriteStatuses(string AppliedBy, IReadOnlyList<StatusWrite> Statuses) : DispatcherCommand("dispatcher.statuses")
     {
-        /// <inheritdoc/>
         public override void Apply(IStoreTransaction transaction)
         {
             foreach (StatusWrite write in Statuses)
@@ -121,7 +118,6 @@ internal abstract record DispatcherCommand(string Name)
     /// <summary>Rejects a task before its node starts it.</summary>
     public sealed record RejectTask(string AppliedBy, string TaskId, string Reason) : DispatcherCommand("dispatcher.reject")
     {
-        /// <inheritdoc/>
         public override void Apply(IStoreTransaction transaction)
         {
             if (transaction.Get<ApiTask>(TaskId) is { } task && CanBeRejected(task))
@@ -146,7 +142,6 @@ internal abstract record DispatcherCommand(string Name)
     public sealed record OrphanTasks(string NodeId, string AppliedBy, IReadOnlyList<string> TaskIds)
         : DispatcherCommand("dispatcher.orphans")
     {
-        /// <inheritdoc/>
         public override void Apply(IStoreTransaction transaction)
         {
             if (transaction.Get<Node>(NodeId) is not { Status.State: NodeStatus.Types.State.Down })

@@ -42,7 +42,6 @@ internal sealed class DispatcherCore : IReactorCore
         _portWaits = new GossipPortWaits(DispatcherOptions.GossipPortDelay);
     }
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds =>
         [ObjectKind.Cluster, ObjectKind.Node, ObjectKind.Secret, ObjectKind.Config, ObjectKind.Volume, ObjectKind.Task];
 
@@ -59,7 +58,6 @@ internal sealed class DispatcherCore : IReactorCore
     // The latest state. Only the leader has it.
     private IStoreReader View => _view ?? throw ReactorErrors.NotLeader();
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs => _outputs;
 
     /// <summary>

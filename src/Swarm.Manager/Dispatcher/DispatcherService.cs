@@ -74,7 +74,6 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetManagers(managers)));
     }
 
-    /// <inheritdoc/>
     public override Task Session(SessionRequest request, IServerStreamWriter<SessionMessage> responseStream, ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();
@@ -88,7 +87,6 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             context.CancellationToken);
     }
 
-    /// <inheritdoc/>
     public override Task Assignments(
         AssignmentsRequest request, IServerStreamWriter<AssignmentsMessage> responseStream, ServerCallContext context)
     {
@@ -99,7 +97,6 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             context.CancellationToken);
     }
 
-    /// <inheritdoc/>
     public override Task<HeartbeatResponse> Heartbeat(HeartbeatRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -109,7 +106,6 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }));
     }
 
-    /// <inheritdoc/>
     public override Task<UpdateTaskStatusResponse> UpdateTaskStatus(UpdateTaskStatusRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -143,7 +139,6 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     internal Task CheckSessionAsync(string nodeId, string sessionId) =>
         _reactor.Mailbox.InvokeAsync(() => _reactor.Step(_ => _core.CheckSession(nodeId, sessionId)));
 
-    /// <inheritdoc/>
     public override Task<UpdateVolumeStatusResponse> UpdateVolumeStatus(UpdateVolumeStatusRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -163,11 +158,9 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         });
     }
 
-    /// <inheritdoc/>
     public override Task Tasks(TasksRequest request, IServerStreamWriter<TasksMessage> responseStream, ServerCallContext context) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "the Tasks stream is not supported. Use Assignments");
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     // Passes a call to the state machine, which responds after the requested data was written.

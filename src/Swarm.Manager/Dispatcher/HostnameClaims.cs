@@ -22,10 +22,6 @@ internal static class HostnameClaims
     private const string Renamed = " renamed";
 
     /// <summary>Adds the owner of the host name to the description that a node sent, and removes what the node itself says about the owner.</summary>
-    /// <param name="state">The cluster state.</param>
-    /// <param name="stored">The stored node.</param>
-    /// <param name="next">The new description of the node.</param>
-    /// <returns>The description to store.</returns>
     public static NodeDescription Complete(IStoreReader state, Node stored, NodeDescription next)
     {
         string owner = FindOwner(state, stored, next.Hostname);

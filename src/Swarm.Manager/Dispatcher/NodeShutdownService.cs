@@ -8,11 +8,9 @@ namespace Swarm.Manager;
 /// <param name="dispatcher">The dispatcher, which knows the sessions of the nodes.</param>
 internal sealed class NodeShutdownService(DispatcherService dispatcher) : Departure.DepartureBase
 {
-    /// <inheritdoc/>
     public override Task<AnnounceResponse> Announce(AnnounceRequest request, ServerCallContext context) =>
         dispatcher.AnnounceAsync(request, restarts: false, context);
 
-    /// <inheritdoc/>
     public override Task<AnnounceResponse> AnnounceRestart(AnnounceRequest request, ServerCallContext context) =>
         dispatcher.AnnounceAsync(request, restarts: true, context);
 }

@@ -43,7 +43,6 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     public void SetOwnAddresses(IEnumerable<IPAddress> addresses) => _own = [.. addresses];
 
     /// <summary>Processes the complete state.</summary>
-    /// <param name="nodes">All nodes of the cluster.</param>
     public void Reset(IEnumerable<Node> nodes)
     {
         ArgumentNullException.ThrowIfNull(nodes);
@@ -55,7 +54,6 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     }
 
     /// <summary>Processes a committed change. Ignores changes of other objects than nodes.</summary>
-    /// <param name="change">The change.</param>
     public void OnChanged(in StoreChange change)
     {
         if (change.New is Node node)
@@ -94,7 +92,6 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     }
 
     /// <summary>Processes the end of an accepted connection.</summary>
-    /// <param name="caller">The address of the caller.</param>
     public void Close(IPAddress caller)
     {
         ArgumentNullException.ThrowIfNull(caller);

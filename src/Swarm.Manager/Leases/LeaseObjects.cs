@@ -31,16 +31,12 @@ internal static class LeaseObjects
     private const string CreatorLabel = "swarm.ext.v1.node";
 
     /// <summary>Reads all leases.</summary>
-    /// <param name="state">The cluster state.</param>
     /// <returns>The names of the leases, with their last holders.</returns>
     public static IEnumerable<KeyValuePair<string, Lease>> Read(IStoreReader state) => state.ResourcesByKind(Kind)
         .Where(static r => r.Annotations?.Name.StartsWith(NamePrefix, StringComparison.OrdinalIgnoreCase) == true)
         .Select(static r => KeyValuePair.Create(r.Annotations.Name[NamePrefix.Length..], Unpack(r)));
 
     /// <summary>Stores a new holder.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="name">The name of the lease.</param>
-    /// <param name="holder">The new holder.</param>
     /// <returns>
     /// The number of the new term: the current time in milliseconds since 1970, or the last number plus one if that is higher. So the
     /// numbers also grow if the cluster is replaced by a new cluster. Null if this is a new lease, and there is no room for it. Then nothing is
@@ -82,9 +78,6 @@ internal static class LeaseObjects
     }
 
     /// <summary>Stores that a lease has no holder. Does nothing if it has another holder.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="name">The name of the lease.</param>
-    /// <param name="holder">The holder that released the lease.</param>
     public static void Release(IStoreTransaction tx, string name, LeaseHolder holder)
     {
         if (tx.GetByName<Resource>(NamePrefix + name) is { } stored && Unpack(stored) is var lease

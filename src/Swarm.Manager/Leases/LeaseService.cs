@@ -50,7 +50,6 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
         _clock = new MonotonicClock(mailbox.Time);
     }
 
-    /// <inheritdoc/>
     public override Task<RenewResponse> Renew(RenewRequest request, ServerCallContext context)
     {
         Validate(request);

@@ -63,7 +63,6 @@ internal sealed class LeaseTable
     }
 
     /// <summary>Cancels the reservation of a lease, because the new holder could not be stored.</summary>
-    /// <param name="name">The name of the lease.</param>
     public void CancelReservation(string name) => _reserved.Remove(name);
 
     /// <summary>Ends a lease at the request of its holder.</summary>

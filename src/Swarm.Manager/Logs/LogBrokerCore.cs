@@ -25,7 +25,6 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
     private readonly Dictionary<long, SortedSet<string>> _publishers = [];
     private IStoreReader? _view;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Service, ObjectKind.Node];
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
@@ -36,7 +35,6 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
 
     private static SwarmException NotLeading => ReactorErrors.NotLeader();
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
     /// <summary>This manager became the leader.</summary>

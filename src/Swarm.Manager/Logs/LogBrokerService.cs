@@ -36,7 +36,6 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    /// <inheritdoc/>
     public override Task ListenSubscriptions(
         ListenSubscriptionsRequest request, IServerStreamWriter<SubscriptionMessage> responseStream, ServerCallContext context)
     {
@@ -44,7 +43,6 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
         return _reactor.ServeAsync(responseStream, (stream, _) => _core.Listen(stream, nodeId), context.CancellationToken);
     }
 
-    /// <inheritdoc/>
     public override Task<PublishLogsResponse> PublishLogs(IAsyncStreamReader<PublishLogsMessage> requestStream, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -67,7 +65,6 @@ internal sealed class LogBrokerService : LogBroker.LogBrokerBase, IAsyncDisposab
         });
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     internal Task SubscribeAsync(

@@ -33,7 +33,6 @@ internal enum LogNodeState
 /// <summary>A node that has tasks of a subscription.</summary>
 internal sealed class LogNode
 {
-    /// <summary>The state of the node.</summary>
     public LogNodeState State { get; set; }
 
     /// <summary>The time at which an <see cref="LogNodeState.Connecting"/> node counts as not connected.</summary>
@@ -172,7 +171,6 @@ internal sealed class LogListener(long stream, string nodeId)
     /// <summary>The number of the node's stream.</summary>
     public long Stream => stream;
 
-    /// <summary>The id of the node.</summary>
     public string NodeId => nodeId;
 
     /// <summary>True while a message is being written.</summary>

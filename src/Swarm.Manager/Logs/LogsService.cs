@@ -9,7 +9,6 @@ namespace Swarm.Manager;
 /// <param name="broker">Forwards the log lines from the nodes.</param>
 internal sealed class LogsService(LogBrokerService broker) : Logs.LogsBase
 {
-    /// <inheritdoc/>
     public override Task SubscribeLogs(
         SubscribeLogsRequest request, IServerStreamWriter<SubscribeLogsMessage> responseStream, ServerCallContext context) =>
         broker.SubscribeAsync(request, responseStream, context.CancellationToken);

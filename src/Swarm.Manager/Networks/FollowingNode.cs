@@ -24,7 +24,6 @@ internal sealed class FollowingNode(string id, long stream)
     private NetworkItemKey _lastSent;
     private bool _isLastComplete;
 
-    /// <summary>The id of the node.</summary>
     public string Id => id;
 
     /// <summary>The number of the stream. 0 if the node is not connected.</summary>

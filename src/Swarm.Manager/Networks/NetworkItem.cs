@@ -37,7 +37,6 @@ internal sealed class NetworkItem
     /// <summary>True for a task that will stop, so that it must get no new connections.</summary>
     public bool IsDraining => _content.Task?.State == State.Draining;
 
-    /// <summary>Encodes the removal of an item.</summary>
     public static ByteString EncodeRemoval(NetworkItemKey key)
     {
         var change = new NetworkChange { IsRemoved = true };
@@ -64,7 +63,6 @@ internal sealed class NetworkItem
     public bool HasSameContent(NetworkItem other) => _content.Equals(other._content);
 
     /// <summary>Encodes the item for a node.</summary>
-    /// <param name="networks">The networks of the node.</param>
     public ByteString Encode(IReadOnlySet<string> networks)
     {
         if (Networks.All(networks.Contains))
@@ -83,7 +81,6 @@ internal sealed class NetworkItem
     }
 
     /// <summary>Encodes a task for its own node, after no other node sends new connections to the task.</summary>
-    /// <param name="networks">The networks of the node.</param>
     public ByteString EncodeDrained(IReadOnlySet<string> networks)
     {
         NetworkChange change = Select(networks);
@@ -119,7 +116,6 @@ internal sealed class NetworkItem
 /// <param name="Id">The id of the object.</param>
 internal readonly record struct NetworkItemKey(ItemKind Kind, string Id) : IComparable<NetworkItemKey>
 {
-    /// <inheritdoc/>
     public int CompareTo(NetworkItemKey other)
     {
         int byKind = ((int)Kind).CompareTo((int)other.Kind);

@@ -25,10 +25,8 @@ internal sealed class NetworksCore : IReactorCore
     /// <param name="options">Settings. They must be valid.</param>
     public NetworksCore(NetworkStreamOptions options) => _streams = new NetworkStreams(options, _content);
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Network, ObjectKind.Node, ObjectKind.Service, ObjectKind.Task];
 
-    /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _streams.NextTimer;
 
     /// <summary>The number of nodes that follow their networks.</summary>
@@ -37,10 +35,8 @@ internal sealed class NetworksCore : IReactorCore
     /// <summary>The number of changes that were sent to nodes, in all leadership terms of this manager.</summary>
     public long ChangesSent => _streams.ChangesSent;
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs => _streams.Outputs;
 
-    /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -62,7 +58,6 @@ internal sealed class NetworksCore : IReactorCore
         }
     }
 
-    /// <inheritdoc/>
     public void StopLeading()
     {
         _streams.CloseAll(ReactorErrors.NotLeader());
@@ -71,7 +66,6 @@ internal sealed class NetworksCore : IReactorCore
         _view = null;
     }
 
-    /// <inheritdoc/>
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
         if (_view is null)
@@ -103,7 +97,6 @@ internal sealed class NetworksCore : IReactorCore
         _streams.Flush(view, now);
     }
 
-    /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
         if (_view is { } view)

@@ -47,12 +47,9 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    /// <summary>Creates the definition of the service for a server.</summary>
-    /// <returns>The definition.</returns>
     public ServerServiceDefinition Bind() =>
         ServerServiceDefinition.CreateBuilder().AddMethod(NetworkMethods.Follow, FollowAsync).Build();
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     private async Task FollowAsync(

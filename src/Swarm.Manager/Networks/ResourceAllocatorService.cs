@@ -23,7 +23,6 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
     // Each task of the node contains the request. A request with some addresses and aliases is much smaller.
     private const int MaxRequestBytes = 16 * 1024;
 
-    /// <inheritdoc/>
     public override Task<AttachNetworkResponse> AttachNetwork(AttachNetworkRequest request, ServerCallContext context)
     {
         Require(request.Config is { Target.Length: > 0 }, SwarmErrorCode.InvalidArgument, "network must be provided");
@@ -42,7 +41,6 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             context.CancellationToken);
     }
 
-    /// <inheritdoc/>
     public override Task<DetachNetworkResponse> DetachNetwork(DetachNetworkRequest request, ServerCallContext context)
     {
         Require(request.AttachmentId.Length > 0, SwarmErrorCode.InvalidArgument, "attachment ID must be provided");

@@ -23,10 +23,8 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
     private IStoreReader? _view;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
 
-    /// <inheritdoc/>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(_execLimits.Next, _usageReports.Next);
 
     /// <summary>The number of programs that clients run or want to run.</summary>
@@ -34,10 +32,8 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
 
     private static SwarmException NotLeading => ReactorErrors.NotLeader();
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
-    /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -71,7 +67,6 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         _view = null;
     }
 
-    /// <inheritdoc/>
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now) => _view = _view is null ? null : view;
 
     /// <summary>A node opened its stream. Closes an older stream of the same node.</summary>
@@ -191,7 +186,6 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         }
     }
 
-    /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
         while (_execLimits.TryTakeDue(now, out string execId))
@@ -257,7 +251,6 @@ internal sealed class RequestedNode(long stream, string id)
     /// <summary>The number of the node's stream.</summary>
     public long Stream => stream;
 
-    /// <summary>The id of the node.</summary>
     public string Id => id;
 
     /// <summary>True while a message is being written.</summary>
@@ -286,7 +279,6 @@ internal enum ExecState
 /// <summary>A program that a client wants to run in a task, or a request of a client for the images of a node.</summary>
 internal sealed class ExecCall(string id, string nodeId)
 {
-    /// <summary>The id of this call.</summary>
     public string Id => id;
 
     /// <summary>The id of the node that executes the request.</summary>
@@ -295,7 +287,6 @@ internal sealed class ExecCall(string id, string nodeId)
     /// <summary>True for a request for images. False for a program.</summary>
     public bool IsForImages { get; init; }
 
-    /// <summary>The state.</summary>
     public ExecState State { get; set; }
 }
 

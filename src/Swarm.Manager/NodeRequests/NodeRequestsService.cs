@@ -41,7 +41,6 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    /// <inheritdoc/>
     public override Task Follow(
         FollowNodeRequestsRequest request, IServerStreamWriter<NodeRequest> responseStream, ServerCallContext context)
     {
@@ -49,7 +48,6 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         return _reactor.ServeAsync(responseStream, (stream, now) => _core.Follow(stream, nodeId, now), context.CancellationToken);
     }
 
-    /// <inheritdoc/>
     public override Task ServeExec(
         IAsyncStreamReader<ServeExecRequest> requestStream, IServerStreamWriter<ExecRequest> responseStream, ServerCallContext context)
     {
@@ -67,7 +65,6 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         });
     }
 
-    /// <inheritdoc/>
     public override async Task<ReportUsageResponse> ReportUsage(ReportUsageRequest request, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
@@ -78,7 +75,6 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         }));
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     internal Task ExecAsync(

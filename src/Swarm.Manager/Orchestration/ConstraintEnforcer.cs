@@ -30,13 +30,10 @@ internal sealed class ConstraintEnforcer : IController
 
     private readonly WorkQueue<string> _nodes = new();
 
-    /// <inheritdoc/>
     public string Name => "constraint-enforcer";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Node>(node => _nodes.Add(node.Id));
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change is { New: Node node, Old: Node old } && NodeRules.CanAffectTasks(old, node))
@@ -49,7 +46,6 @@ internal sealed class ConstraintEnforcer : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (_nodes.TryPeek(out string? id))

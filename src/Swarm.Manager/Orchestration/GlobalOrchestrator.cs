@@ -18,7 +18,6 @@ namespace Swarm.Orchestration;
 /// <param name="options">The options. Null means the defaults.</param>
 internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
-    /// <inheritdoc/>
     public override string Name => "global";
 
     private protected override bool Handles(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.Global;

@@ -15,7 +15,6 @@ namespace Swarm.Orchestration;
 /// </remarks>
 internal static class NodeDrain
 {
-    /// <summary>Whether a task must leave its node.</summary>
     public static bool MustLeave(ApiTask task, IStoreReader head) => task.NodeId.Length > 0 && MustBeEmpty(head.Get<Node>(task.NodeId));
 
     /// <summary>Whether all tasks must leave a node. Null means a removed node.</summary>

@@ -17,7 +17,6 @@ namespace Swarm.Orchestration;
 /// <param name="options">The options. Null means the defaults.</param>
 internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
-    /// <inheritdoc/>
     public override string Name => "replicated";
 
     private protected override bool Handles(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.Replicated;

@@ -21,8 +21,6 @@ internal static class ServiceCompletion
     /// task has stopped. A job has finished when its run has ended. A job with a schedule never finishes. The result is exact, because the
     /// orchestrator ends a task and creates its replacement in one transaction.
     /// </remarks>
-    /// <param name="service">The service.</param>
-    /// <param name="state">The state that contains the service.</param>
     /// <returns>True if no task of the service runs or will run.</returns>
     public static bool HasFinished(Service service, IStoreReader state)
     {
@@ -59,13 +57,10 @@ internal static class ServiceCompletion
 
     /// <summary>Gets whether the current run of a job has ended: no task of the run will run any more.</summary>
     /// <remarks>Tasks that must stop do not count. For example, a task on a lost node can be replaced and never report its end.</remarks>
-    /// <param name="job">The job.</param>
-    /// <param name="state">The state that contains the job.</param>
     /// <returns>True also if tasks have failed and are not restarted, or if the job has not started a run.</returns>
     public static bool HasRunEnded(Service job, IStoreReader state) => JobProgress.Of(job, state).HasEnded;
 
     /// <summary>Gets whether a task has ended, or will never run because no agent has it.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>True if the task has stopped and no decision about a replacement is pending.</returns>
     public static bool HasStopped(ApiTask task)
     {

@@ -47,15 +47,12 @@ internal abstract class ServiceOrchestrator : IController
         _updates = new UpdateSupervisor(Options, _fit, ReadSlot);
     }
 
-    /// <inheritdoc/>
     public abstract string Name { get; }
 
     private protected OrchestrationOptions Options { get; }
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Service>(EnqueueChange);
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         _fit.OnChanged(change);
@@ -78,7 +75,6 @@ internal abstract class ServiceOrchestrator : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         _fit.Trim(context.Now);

@@ -238,7 +238,6 @@ internal sealed class Reactor : IAsyncDisposable
         Step(now => ended(error, now));
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         if (_feed is null)

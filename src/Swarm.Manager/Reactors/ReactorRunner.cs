@@ -29,7 +29,6 @@ internal sealed class ReactorRunner(Func<IReactor> create, StoreWriter writer, M
         mailbox.Post(() => SetLeading(writer.IsLeading));
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         writer.LeadershipChanged -= OnLeadershipChanged;

@@ -15,7 +15,6 @@ internal static class ClusterKeys
     public const string ManagerSubsystem = "swarm-manager";
 
     /// <summary>Checks whether the cluster spec requires locked managers.</summary>
-    /// <param name="cluster">The cluster object.</param>
     /// <returns>True if managers must be locked.</returns>
     public static bool IsLocked(Cluster cluster)
     {
@@ -24,7 +23,6 @@ internal static class ClusterKeys
     }
 
     /// <summary>Gets the unlock key of the cluster.</summary>
-    /// <param name="cluster">The cluster object, with its keys.</param>
     /// <returns>The key. Null if managers are not locked.</returns>
     /// <exception cref="Core.SwarmException"><see cref="Core.SwarmErrorCode.InvalidArgument"/>: the length of the stored key is not 32
     /// bytes.</exception>
@@ -32,8 +30,6 @@ internal static class ClusterKeys
         IsLocked(cluster) && cluster.UnlockKeys.FirstOrDefault(IsUnlockKey) is { Key.IsEmpty: false } key ? UnlockKey.FromBytes(key.Key.Span) : null;
 
     /// <summary>Converts an unlock key to the form in the cluster object.</summary>
-    /// <param name="key">The key.</param>
-    /// <returns>The new message.</returns>
     public static EncryptionKey ToMessage(UnlockKey key)
     {
         ArgumentNullException.ThrowIfNull(key);
@@ -48,7 +44,6 @@ internal static class ClusterKeys
     /// <param name="isLocked">True if managers must be locked.</param>
     /// <param name="rotate">True to replace the unlock key. Ignored if managers are not locked, as in SwarmKit.</param>
     /// <param name="fresh">A new key. Used only if the cluster needs one.</param>
-    /// <returns>All keys of the cluster.</returns>
     internal static IEnumerable<EncryptionKey> Change(Cluster stored, bool isLocked, bool rotate, UnlockKey fresh)
     {
         EncryptionKey? key = stored.UnlockKeys.FirstOrDefault(IsUnlockKey);

@@ -15,7 +15,6 @@ internal sealed class StateReader(StoreWriter writer, Func<CancellationToken, Ta
     /// Returns the current state. If there is no leader, and the caller accepts an earlier state, returns the last state that this manager
     /// received.
     /// </summary>
-    /// <param name="context">The context of the call.</param>
     public Task<StoreView> ReadAsync(ServerCallContext context)
     {
         // A manager that has not read its log yet has no state. To the caller, this must not be an empty cluster.

@@ -12,8 +12,6 @@ internal static class DataVersions
     private static readonly ResourceType[] Types = [ResourceType.Secret, ResourceType.Config];
 
     /// <summary>Gets a text that identifies all versions of a secret or config.</summary>
-    /// <param name="type">Secret or config.</param>
-    /// <param name="name">The name of the first version.</param>
     public static string GetKey(ResourceType type, string name) => (type == ResourceType.Config ? "config/" : "secret/") + name;
 
     /// <summary>Gets the key of a secret or config.</summary>
@@ -32,8 +30,6 @@ internal static class DataVersions
     }
 
     /// <summary>Finds the latest version of a secret or config.</summary>
-    /// <param name="state">The store.</param>
-    /// <param name="data">Any version.</param>
     /// <returns>The latest version: see <see cref="DataVersion.Sort"/>.</returns>
     public static IStoreObject FindLatest(IStoreReader state, IStoreObject data) =>
         data is Config ? FindLatest<Config>(state, data) : FindLatest<Secret>(state, data);

@@ -10,18 +10,14 @@ namespace Swarm.Orchestration.Versions;
 /// <summary>
 /// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.
 /// </summary>
-/// <param name="options">The options, with the limit.</param>
 internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 {
     private readonly WorkQueue<string> _services = new();
 
-    /// <inheritdoc/>
     public string Name => "service-history";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Resource>(Enqueue);
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change is { Action: ChangeAction.Create, New: Resource created })
@@ -34,7 +30,6 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (_services.TryPeek(out string? id))

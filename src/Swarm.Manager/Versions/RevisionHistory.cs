@@ -18,8 +18,6 @@ namespace Swarm.Orchestration;
 internal static class RevisionHistory
 {
     /// <summary>Gets the complete history of a service.</summary>
-    /// <param name="state">The state that contains the service.</param>
-    /// <param name="service">The service.</param>
     /// <returns>The revisions, ordered by number.</returns>
     public static IReadOnlyList<ServiceRevision> Read(IStoreReader state, Service service)
     {
@@ -29,9 +27,6 @@ internal static class RevisionHistory
     }
 
     /// <summary>Changes the spec of a service. The old spec becomes the previous spec, and an update starts.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="stored">The service.</param>
-    /// <param name="spec">The new spec.</param>
     /// <returns>The changed service. The caller must write it in the same transaction.</returns>
     public static Service ChangeSpec(IStoreTransaction tx, Service stored, ServiceSpec spec)
     {

@@ -22,13 +22,10 @@ internal sealed class VersionUpdates : IController
     // The services that follow each secret or config.
     private readonly Dictionary<string, SortedSet<string>> _followers = new(StringComparer.OrdinalIgnoreCase);
 
-    /// <inheritdoc/>
     public string Name => "versions";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Service>(service => ServiceChanged(null, service));
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.Subject is Service)
@@ -45,7 +42,6 @@ internal sealed class VersionUpdates : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         foreach (string id in context.DueTimers)
@@ -129,8 +125,6 @@ internal sealed class VersionUpdates : IController
 internal static class VersionSelection
 {
     /// <summary>Selects the latest versions that a service follows and does not use yet.</summary>
-    /// <param name="state">The store.</param>
-    /// <param name="service">The service.</param>
     /// <returns>The new spec. Null if the service does not need another spec.</returns>
     public static ServiceSpec? SelectLatest(IStoreReader state, Service service)
     {

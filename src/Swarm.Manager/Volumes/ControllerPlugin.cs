@@ -13,7 +13,6 @@ namespace Swarm.Manager;
 /// Calls the controller part of a storage plugin. Some plugins have only a node part: then no calls are necessary, and the name of a volume
 /// is also its id, as in SwarmKit.
 /// </summary>
-/// <param name="invoker">Sends the calls.</param>
 internal sealed class ControllerPlugin(CallInvoker invoker)
 {
     private readonly Csi.Identity.IdentityClient _identity = new(invoker);
@@ -59,7 +58,6 @@ internal sealed class ControllerPlugin(CallInvoker invoker)
         return info;
     }
 
-    /// <summary>Deletes a volume.</summary>
     public async Task DeleteAsync(VolumeCall call, CancellationToken cancellationToken)
     {
         if (await HasControllerAsync(cancellationToken))

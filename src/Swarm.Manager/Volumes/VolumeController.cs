@@ -24,17 +24,14 @@ internal sealed class VolumeController : IController
     private readonly WorkQueue<(string VolumeId, string NodeId)> _uses = new();
     private readonly WorkQueue<string> _drained = new();
 
-    /// <inheritdoc/>
     public string Name => "volumes";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
         context.ForEach<Volume>(volume => Enqueue(volume, null));
         context.ForEach<ApiTask>(Enqueue);
     }
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         switch (change.Subject)
@@ -56,7 +53,6 @@ internal sealed class VolumeController : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context) => !_drained.TryProcessAll(context, Drain) || !_uses.TryProcessAll(context, Update);
 
     private static Volume? Plan(Volume volume, string nodeId, IStoreReader head)

@@ -36,7 +36,6 @@ internal sealed partial class VolumeManager : IStartable
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     // The method returns void, because no caller waits for it. It reports every result to the state machine.

@@ -25,16 +25,12 @@ internal sealed class VolumesCore : IReactorCore
     private readonly Dictionary<(string NodeId, string Plugin), string> _nodeIds = [];
     private IStoreReader? _view;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Volume];
 
-    /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
-    /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -50,7 +46,6 @@ internal sealed class VolumesCore : IReactorCore
         }
     }
 
-    /// <inheritdoc/>
     public void StopLeading()
     {
         _view = null;
@@ -61,7 +56,6 @@ internal sealed class VolumesCore : IReactorCore
         Outputs.Clear();
     }
 
-    /// <inheritdoc/>
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
         if (_view is null)
@@ -83,7 +77,6 @@ internal sealed class VolumesCore : IReactorCore
         }
     }
 
-    /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
         while (_timers.TryTakeDue(now, out string volumeId))
@@ -226,7 +219,6 @@ internal sealed record VolumeAction(VolumeActionKind Kind, string VolumeId, stri
 /// <summary>The calls to the controller part of a storage plugin.</summary>
 internal enum VolumeActionKind
 {
-    /// <summary>Create the volume.</summary>
     Create,
 
     /// <summary>Attach the volume to a node.</summary>
@@ -235,6 +227,5 @@ internal enum VolumeActionKind
     /// <summary>Detach the volume from a node.</summary>
     Unpublish,
 
-    /// <summary>Delete the volume.</summary>
     Delete,
 }

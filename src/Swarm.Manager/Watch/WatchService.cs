@@ -48,7 +48,6 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
     /// <summary>Starts to record changes.</summary>
     public void Start() => _following = _mailbox.RunAsync(FollowAsync);
 
-    /// <inheritdoc/>
     public override async Task Watch(WatchRequest request, IServerStreamWriter<WatchMessage> responseStream, ServerCallContext context)
     {
         var filter = new WatchFilter(request);

@@ -25,7 +25,6 @@ internal sealed record ConntrackTuple(ProtocolType Protocol, IPEndPoint Source, 
 [Flags]
 internal enum ConntrackStatus : uint
 {
-    /// <summary>A new connection.</summary>
     None = 0,
 
     /// <summary>Another connection announced this one, and the kernel expected it.</summary>

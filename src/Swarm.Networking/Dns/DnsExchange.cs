@@ -22,16 +22,13 @@ internal sealed class DnsExchange(bool isStream) : IDisposable
     /// <summary>Whether the query came over TCP.</summary>
     public bool IsStream => isStream;
 
-    /// <summary>The query.</summary>
     public Memory<byte> Query => _query.AsMemory(LengthBytes, _queryLength);
 
-    /// <summary>The buffer for the response.</summary>
     public Memory<byte> ResponseBuffer => _response.AsMemory(LengthBytes, MaxResponseBytes);
 
     /// <summary>The length of the response in bytes.</summary>
     public int ResponseLength { get; set; }
 
-    /// <summary>The response.</summary>
     public ReadOnlyMemory<byte> Response => _response.AsMemory(LengthBytes, ResponseLength);
 
     /// <summary>Copies a query that came over UDP.</summary>
@@ -68,7 +65,6 @@ internal sealed class DnsExchange(bool isStream) : IDisposable
     public ValueTask SendResponseAsync(Socket connection, CancellationToken cancellationToken) =>
         SendAsync(connection, _response, ResponseLength, cancellationToken);
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         ArrayPool<byte>.Shared.Return(_query);

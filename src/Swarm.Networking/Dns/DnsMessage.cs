@@ -29,7 +29,6 @@ internal readonly ref struct DnsMessage
     /// <summary>The id. A response has the same id as its query.</summary>
     public ushort Id => At(0);
 
-    /// <summary>The flags.</summary>
     public DnsFlags Flags => (DnsFlags)(At(2) & ~(OpCodeMask | ResponseCodeMask));
 
     /// <summary>The result of the query.</summary>

@@ -50,12 +50,9 @@ internal readonly ref struct DnsName
     public static DnsName Create(string text) => new(Encode(text), 0);
 
     /// <summary>Checks whether <see cref="Create"/> accepts a text.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>True if the text is a valid name.</returns>
     public static bool IsValid(string text) => text is not null && TryEncode(text) is not null;
 
     /// <summary>Compares two names, which can be in different messages. Ignores the case of letters.</summary>
-    /// <param name="other">The other name.</param>
     /// <returns>True if the names are equal.</returns>
     public bool Matches(DnsName other)
     {

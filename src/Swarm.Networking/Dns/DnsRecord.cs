@@ -23,7 +23,6 @@ internal readonly ref struct DnsRecord
     /// <summary>The name that the record belongs to.</summary>
     public DnsName Name { get; }
 
-    /// <summary>The type of the record.</summary>
     public DnsRecordType Type => (DnsRecordType)BinaryPrimitives.ReadUInt16BigEndian(Fixed);
 
     /// <summary>
@@ -129,7 +128,6 @@ internal ref struct DnsRecords
         (_next, _remaining) = (start, count);
     }
 
-    /// <summary>The current record.</summary>
     public readonly DnsRecord Current => _current;
 
     /// <summary>The number of remaining records.</summary>
@@ -149,6 +147,5 @@ internal ref struct DnsRecords
     }
 
     /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
-    /// <returns>This instance.</returns>
     public readonly DnsRecords GetEnumerator() => this;
 }

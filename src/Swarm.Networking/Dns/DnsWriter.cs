@@ -54,8 +54,6 @@ internal ref struct DnsWriter
         BinaryPrimitives.WriteUInt16BigEndian(_message[2..], (ushort)(BinaryPrimitives.ReadUInt16BigEndian(_message[2..]) | (int)flags));
 
     /// <summary>Adds the question. Call this method first.</summary>
-    /// <param name="name">The requested name.</param>
-    /// <param name="type">The requested type of records.</param>
     /// <returns>False if the question does not fit.</returns>
     /// <exception cref="InvalidOperationException">The message is not empty.</exception>
     public bool TryAddQuestion(DnsName name, DnsRecordType type)

@@ -34,7 +34,6 @@ internal sealed class IpsecBatch
     /// steps are lost.
     /// </summary>
     /// <param name="association">The association. If there is one with the same destination and SPI, the change fails (errno 17).</param>
-    /// <returns>This batch.</returns>
     /// <exception cref="ArgumentException">The association has no key, or one of its other settings is out of range.</exception>
     public IpsecBatch Add(SecurityAssociation association)
     {
@@ -53,7 +52,6 @@ internal sealed class IpsecBatch
     /// <param name="association">
     /// The association. Only its destination, SPI and mark are used. If it does not exist, the change fails (errno 3).
     /// </param>
-    /// <returns>This batch.</returns>
     public IpsecBatch Remove(SecurityAssociation association)
     {
         Begin(Message.DeleteAssociation, "remove the security association", TextOf(association));
@@ -63,8 +61,6 @@ internal sealed class IpsecBatch
     }
 
     /// <summary>Sets a policy. Replaces an existing policy for the same packets in one step.</summary>
-    /// <param name="policy">The policy.</param>
-    /// <returns>This batch.</returns>
     public IpsecBatch Set(IpsecPolicy policy)
     {
         Begin(Message.UpdatePolicy, "set the IPsec policy", TextOf(policy));
@@ -77,7 +73,6 @@ internal sealed class IpsecBatch
     /// <param name="policy">
     /// The policy. Only its direction, mark and packet selection are used. If it does not exist, the change fails (errno 2).
     /// </param>
-    /// <returns>This batch.</returns>
     public IpsecBatch Remove(IpsecPolicy policy)
     {
         Begin(Message.DeletePolicy, "remove the IPsec policy", TextOf(policy));

@@ -79,7 +79,6 @@ internal sealed class IpsecClient : IDisposable
             }
         });
 
-    /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
     private List<T> List<T>(string operation, IpsecWire.Message type, NetlinkHandler<List<T>> handler)

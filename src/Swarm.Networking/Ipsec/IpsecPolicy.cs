@@ -66,7 +66,6 @@ internal enum IpsecDirection
 internal readonly record struct IpsecMark(uint Value, uint Mask)
 {
     /// <summary>Selects packets with exactly one mark.</summary>
-    /// <param name="value">The mark.</param>
     /// <returns>A value that compares all bits.</returns>
     public static IpsecMark Exactly(uint value) => new(value, uint.MaxValue);
 }

@@ -78,13 +78,10 @@ internal sealed class EspKey : IEquatable<EspKey>
     /// <summary>The AES key followed by the salt, in the format of the kernel.</summary>
     internal ReadOnlySpan<byte> Bytes => _bytes;
 
-    /// <inheritdoc/>
     public bool Equals(EspKey? other) => other is not null && CryptographicOperations.FixedTimeEquals(_bytes, other._bytes);
 
-    /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as EspKey);
 
-    /// <inheritdoc/>
     public override int GetHashCode() => BinaryPrimitives.ReadInt32BigEndian(_bytes.AsSpan(_bytes.Length - SaltBytes));
 
     /// <summary>Returns the type of the key.</summary>

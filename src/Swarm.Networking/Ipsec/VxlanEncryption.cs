@@ -142,7 +142,6 @@ internal sealed record VxlanEncryption(IPAddress Host, IReadOnlyCollection<IPAdd
     /// </summary>
     /// <param name="name">The name of the table. No other program can use the same name.</param>
     /// <param name="networks">The numbers of the encrypted networks (<see cref="Links.VxlanLink.NetworkId"/>).</param>
-    /// <returns>A table for <see cref="NftClient.Apply"/>.</returns>
     public NftTable CreateFirewallTable(string name, IEnumerable<uint> networks)
     {
         // The network number follows after 8 bytes of UDP and 4 bytes of flags. IPv6 packets can arrive here in fragments, and the number could

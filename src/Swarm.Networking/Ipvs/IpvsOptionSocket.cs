@@ -63,7 +63,6 @@ internal sealed class IpvsOptionSocket : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
     private static int SizeFor(int entries) => Unsafe.SizeOf<Request>() + (entries * Unsafe.SizeOf<Entry>());

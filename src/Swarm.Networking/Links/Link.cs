@@ -34,9 +34,6 @@ internal readonly record struct LinkAddress(int Link, IPAddress Address, int Pre
 internal readonly record struct Route(IPNetwork Destination, IPAddress? Gateway, int Link);
 
 /// <summary>A permanent neighbour entry: it assigns a link address to an IP address.</summary>
-/// <param name="Link">The index of the link.</param>
-/// <param name="Address">The IP address.</param>
-/// <param name="LinkAddress">The link address (MAC address).</param>
 internal readonly record struct Neighbour(int Link, IPAddress Address, PhysicalAddress LinkAddress);
 
 /// <summary>

@@ -32,7 +32,6 @@ internal sealed class LinkBatch
     /// <param name="name">The name, up to 15 bytes. If a link with this name exists, the change fails (errno 17).</param>
     /// <param name="kind">The type of the link.</param>
     /// <param name="settings">Further settings. Default: none.</param>
-    /// <returns>This batch.</returns>
     public LinkBatch AddLink(string name, LinkKind kind, LinkSettings? settings = null)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
@@ -47,7 +46,6 @@ internal sealed class LinkBatch
     /// <summary>Changes the settings of a link.</summary>
     /// <param name="link">The index. If the link does not exist, the change fails (errno 19).</param>
     /// <param name="settings">The new settings.</param>
-    /// <returns>This batch.</returns>
     public LinkBatch SetLink(int link, LinkSettings settings)
     {
         Begin(Message.SetLink, NetlinkFlags.None, "change the link", link).Header(HeaderOf(link, settings));
@@ -63,7 +61,6 @@ internal sealed class LinkBatch
 
     /// <summary>Removes a link. If it is one end of a pair, the other end is also removed.</summary>
     /// <param name="link">The index. If the link does not exist, the change fails (errno 19).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch RemoveLink(int link)
     {
         Begin(Message.DeleteLink, NetlinkFlags.None, "remove the link", link).Header(new LinkHeader { Index = link }).End();
@@ -72,42 +69,32 @@ internal sealed class LinkBatch
 
     /// <summary>Adds an address to a link. The address works immediately, because the kernel does not check for duplicates.</summary>
     /// <param name="address">The address. If the link already has it, the change fails (errno 17).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch AddAddress(LinkAddress address) => PutAddress(Message.NewAddress, New, "add the address", address);
 
     /// <summary>Removes an address from a link.</summary>
     /// <param name="address">The address. If the link does not have it, the change fails (errno 99).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch RemoveAddress(LinkAddress address) => PutAddress(Message.DeleteAddress, NetlinkFlags.None, "remove the address", address);
 
     /// <summary>Adds a route to the main table.</summary>
     /// <param name="route">The route. If there is already a route to the same destination, the change fails (errno 17).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch AddRoute(Route route) => PutRoute(Message.NewRoute, New, "add the route", route);
 
     /// <summary>Removes a route from the main table.</summary>
     /// <param name="route">The route. If it does not exist, the change fails (errno 3).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch RemoveRoute(Route route) => PutRoute(Message.DeleteRoute, NetlinkFlags.None, "remove the route", route);
 
     /// <summary>Sets the link address of an IP address permanently. Replaces an existing entry.</summary>
-    /// <param name="neighbour">The entry.</param>
-    /// <returns>This batch.</returns>
     public LinkBatch SetNeighbour(Neighbour neighbour) => PutNeighbour(Message.NewNeighbour, Put, "set the neighbour", neighbour);
 
     /// <summary>Removes the entry with the link address of an IP address.</summary>
     /// <param name="neighbour">The entry. If it does not exist, the change fails (errno 2).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch RemoveNeighbour(Neighbour neighbour) => PutNeighbour(Message.DeleteNeighbour, NetlinkFlags.None, "remove the neighbour", neighbour);
 
     /// <summary>Sets the host that a VXLAN link sends frames for a link address to. Replaces an existing entry.</summary>
-    /// <param name="entry">The entry.</param>
-    /// <returns>This batch.</returns>
     public LinkBatch SetFdbEntry(FdbEntry entry) => PutFdbEntry(Message.NewNeighbour, Put, "set the forwarding entry", entry);
 
     /// <summary>Removes a forwarding entry of a VXLAN link.</summary>
     /// <param name="entry">The entry. If it does not exist, the change fails (errno 2).</param>
-    /// <returns>This batch.</returns>
     public LinkBatch RemoveFdbEntry(FdbEntry entry) =>
         PutFdbEntry(Message.DeleteNeighbour, NetlinkFlags.None, "remove the forwarding entry", entry);
 

@@ -59,7 +59,6 @@ internal sealed class LinkClient : IDisposable
         "list the links", LinkWire.Message.GetLink, default, static (in message, list) => Add(list, LinkWire.ReadLink(message)));
 
     /// <summary>Finds a link by its name.</summary>
-    /// <param name="name">The name.</param>
     /// <returns>The link. Null if it does not exist.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public Link? FindLink(string name) => GetLinks().FirstOrDefault(link => link.Name == name);
@@ -83,7 +82,6 @@ internal sealed class LinkClient : IDisposable
         "list the neighbours", LinkWire.Message.GetNeighbour, default, static (in message, list) => Add(list, LinkWire.ReadNeighbour(message)));
 
     /// <summary>Gets the permanent forwarding entries of VXLAN links.</summary>
-    /// <returns>The entries of all links.</returns>
     /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
     public IReadOnlyList<FdbEntry> GetFdbEntries() => List<FdbEntry, LinkWire.NeighbourHeader>(
         "list the forwarding entries",
@@ -91,7 +89,6 @@ internal sealed class LinkClient : IDisposable
         new LinkWire.NeighbourHeader { Family = LinkWire.Bridge },
         static (in message, list) => Add(list, LinkWire.ReadFdbEntry(message)));
 
-    /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
     private static void Add<T>(List<T> list, T? found)

@@ -7,14 +7,11 @@ using System.Text;
 namespace Swarm.Networking.Netlink;
 
 /// <summary>An attribute of a message from the kernel. Reading it does not copy the message.</summary>
-/// <param name="type">The type.</param>
-/// <param name="value">The value in bytes.</param>
 internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> value)
 {
     /// <summary>The type, without flags.</summary>
     public ushort Type { get; } = type;
 
-    /// <summary>The value in bytes.</summary>
     public ReadOnlySpan<byte> Value { get; } = value;
 
     /// <summary>The attributes inside this attribute.</summary>
@@ -40,18 +37,15 @@ internal readonly ref struct NetlinkAttribute(ushort type, ReadOnlySpan<byte> va
 }
 
 /// <summary>Enumerates attributes with <c>foreach</c>. Stops at the first malformed attribute and never throws.</summary>
-/// <param name="bytes">The encoded attributes.</param>
 internal ref struct NetlinkAttributes(ReadOnlySpan<byte> bytes)
 {
     private const int HeaderBytes = 4;
     private const ushort TypeMask = 0x3fff;
     private ReadOnlySpan<byte> _rest = bytes;
 
-    /// <summary>The current attribute.</summary>
     public NetlinkAttribute Current { get; private set; }
 
     /// <summary>Returns this instance, so that <c>foreach</c> works.</summary>
-    /// <returns>This instance.</returns>
     public readonly NetlinkAttributes GetEnumerator() => this;
 
     /// <summary>Moves to the next attribute.</summary>

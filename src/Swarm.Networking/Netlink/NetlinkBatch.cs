@@ -39,7 +39,6 @@ internal sealed class NetlinkBatch
     /// <summary>Starts a message.</summary>
     /// <param name="type">The message type of the protocol.</param>
     /// <param name="flags">The flags. <see cref="NetlinkFlags.Request"/> is always added.</param>
-    /// <returns>This batch.</returns>
     /// <exception cref="InvalidOperationException"><see cref="End"/> was not called for the previous message.</exception>
     public NetlinkBatch Begin(ushort type, NetlinkFlags flags = NetlinkFlags.None)
     {
@@ -57,7 +56,6 @@ internal sealed class NetlinkBatch
     }
 
     /// <summary>Completes the current message.</summary>
-    /// <returns>This batch.</returns>
     /// <exception cref="InvalidOperationException"><see cref="Begin"/> was not called.</exception>
     public NetlinkBatch End()
     {
@@ -69,8 +67,6 @@ internal sealed class NetlinkBatch
 
     /// <summary>Adds the header of the protocol.</summary>
     /// <typeparam name="T">A structure with the same layout as in C.</typeparam>
-    /// <param name="header">The header.</param>
-    /// <returns>This batch.</returns>
     public NetlinkBatch Header<T>(in T header)
         where T : unmanaged
     {
@@ -81,7 +77,6 @@ internal sealed class NetlinkBatch
     /// <summary>Adds an attribute.</summary>
     /// <param name="type">The type.</param>
     /// <param name="value">The value, up to 65,531 bytes.</param>
-    /// <returns>This batch.</returns>
     public NetlinkBatch Put(ushort type, ReadOnlySpan<byte> value)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value.Length, ushort.MaxValue - AttributeHeaderBytes);
@@ -94,23 +89,16 @@ internal sealed class NetlinkBatch
 
     /// <summary>Adds an attribute with a number or structure.</summary>
     /// <typeparam name="T">byte, ushort, uint, int, ulong, or a structure.</typeparam>
-    /// <param name="type">The type.</param>
-    /// <param name="value">The value.</param>
-    /// <returns>This batch.</returns>
     public NetlinkBatch Put<T>(ushort type, T value)
         where T : unmanaged => Put(type, MemoryMarshal.AsBytes(new ReadOnlySpan<T>(in value)));
 
     /// <summary>Adds an attribute with a port or another number in network byte order.</summary>
-    /// <param name="type">The type.</param>
-    /// <param name="value">The value.</param>
-    /// <returns>This batch.</returns>
     public NetlinkBatch PutBigEndian(ushort type, ushort value) =>
         Put(type, BitConverter.IsLittleEndian ? BinaryPrimitives.ReverseEndianness(value) : value);
 
     /// <summary>Adds an attribute with text that ends with a zero byte.</summary>
     /// <param name="type">The type.</param>
     /// <param name="value">The text, up to 255 bytes in UTF-8.</param>
-    /// <returns>This batch.</returns>
     /// <exception cref="ArgumentException">The text is too long.</exception>
     public NetlinkBatch Put(ushort type, string value)
     {
@@ -121,7 +109,6 @@ internal sealed class NetlinkBatch
     }
 
     /// <summary>Starts an attribute that contains other attributes.</summary>
-    /// <param name="type">The type.</param>
     /// <returns>The position of the attribute, for <see cref="EndNest"/>.</returns>
     public int BeginNest(ushort type)
     {
@@ -131,8 +118,6 @@ internal sealed class NetlinkBatch
     }
 
     /// <summary>Completes an attribute that contains other attributes.</summary>
-    /// <param name="start">The result of <see cref="BeginNest"/>.</param>
-    /// <returns>This batch.</returns>
     public NetlinkBatch EndNest(int start)
     {
         MemoryMarshal.Write(_bytes.AsSpan(start), checked((ushort)(_length - start)));

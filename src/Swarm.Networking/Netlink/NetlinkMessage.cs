@@ -13,7 +13,6 @@ internal readonly ref struct NetlinkMessage(ushort type, NetlinkFlags flags, Rea
     /// <summary>The message type of the protocol.</summary>
     public ushort Type { get; } = type;
 
-    /// <summary>The flags.</summary>
     public NetlinkFlags Flags { get; } = flags;
 
     /// <summary>The bytes after the netlink header.</summary>
@@ -68,7 +67,6 @@ internal enum NetlinkFlags : ushort
 }
 
 /// <summary>Enumerates the messages in one received packet. Stops at the first malformed message and never throws.</summary>
-/// <param name="bytes">The packet.</param>
 internal ref struct NetlinkMessages(ReadOnlySpan<byte> bytes)
 {
     private ReadOnlySpan<byte> _rest = bytes;

@@ -97,7 +97,6 @@ internal sealed class NetlinkSocket : IDisposable
     }
 
     /// <summary>Reads one object or a list of objects.</summary>
-    /// <typeparam name="TState">The type of the state for the handler.</typeparam>
     /// <param name="request">One message. Use <see cref="NetlinkFlags.Dump"/> to request a list.</param>
     /// <param name="operation">The operation, as in a message that starts with "cannot".</param>
     /// <param name="state">The state for the handler.</param>
@@ -114,7 +113,6 @@ internal sealed class NetlinkSocket : IDisposable
         return failures.Count == 0 ? isComplete : throw new NetlinkException(failures[0].Errno, operation, "", failures[0].Detail);
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _socket.Dispose();
 
     /// <summary>Parses an error message. Is internal so that tests can pass malformed messages.</summary>
@@ -246,7 +244,6 @@ internal enum NetlinkProtocol
 }
 
 /// <summary>Processes one message of a response.</summary>
-/// <typeparam name="TState">The type of the state.</typeparam>
 /// <param name="message">The message. It is valid until the handler returns.</param>
 /// <param name="state">The state that the caller passed with the request, for example a list for the results.</param>
 internal delegate void NetlinkHandler<in TState>(in NetlinkMessage message, TState state);

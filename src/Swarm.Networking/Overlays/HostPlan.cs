@@ -62,7 +62,6 @@ internal sealed class HostPlan(HostNetworks desired, (bool IPv4, bool IPv6) isRe
     }
 
     /// <summary>Connects a network to the host, if the network has an uplink or published ports.</summary>
-    /// <param name="network">The network.</param>
     /// <returns>The entries for the namespace of the network.</returns>
     public IEnumerable<KernelEntry> Connect(OverlayNetwork network)
     {

@@ -19,7 +19,6 @@ internal sealed class IpForwardSetting(ManagedNamespaces namespaces)
     public static string PathOf(bool isIPv6) => isIPv6 ? "net/ipv6/conf/all/forwarding" : "net/ipv4/ip_forward";
 
     /// <summary>Reads the state of the host, if it is not known yet. Call this before the rules and settings are changed.</summary>
-    /// <param name="desired">The desired networks.</param>
     /// <returns>For IPv4 and IPv6: whether the host forwards only packets of these networks.</returns>
     public (bool IPv4, bool IPv6) Check(HostNetworks desired) => (IsOurs(desired, isIPv6: false), IsOurs(desired, isIPv6: true));
 

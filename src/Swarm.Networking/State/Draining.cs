@@ -20,7 +20,6 @@ internal sealed class Draining(TimeSpan time)
     /// Removes draining destinations from the entries that were read. So they do not count as a difference to the desired state. If another
     /// program removed a draining destination, it is no longer tracked.
     /// </summary>
-    /// <param name="present">The entries in the kernel.</param>
     /// <returns>The entries without draining destinations.</returns>
     public List<KernelEntry> ExcludeDraining(IReadOnlyCollection<KernelEntry> present)
     {

@@ -25,8 +25,6 @@ internal static class KernelDifference
     /// removed before the entries that they depend on, and added after them. Entries that the kernel removes together with their parent are
     /// omitted.
     /// </summary>
-    /// <param name="present">The current entries.</param>
-    /// <param name="desired">The desired entries.</param>
     /// <returns>The changes. Empty if both lists contain the same entries in any order.</returns>
     public static List<KernelChange> Between(IEnumerable<KernelEntry> present, IEnumerable<KernelEntry> desired)
     {

@@ -161,7 +161,6 @@ internal sealed record ForwardingEntry(string Link, PhysicalAddress LinkAddress,
 }
 
 /// <summary>An IPVS service.</summary>
-/// <param name="Service">The service.</param>
 internal sealed record ServiceEntry(IpvsService Service) : KernelEntry
 {
     public override object Key => Service.Key;
@@ -172,8 +171,6 @@ internal sealed record ServiceEntry(IpvsService Service) : KernelEntry
 }
 
 /// <summary>A destination of an IPVS service.</summary>
-/// <param name="Service">The service.</param>
-/// <param name="Destination">The destination.</param>
 internal sealed record DestinationEntry(IpvsServiceKey Service, IpvsDestination Destination) : KernelEntry
 {
     public override object Key => (Service, Destination.Address, Destination.Port);
@@ -201,8 +198,6 @@ internal sealed record IpvsTimeoutEntry(TimeSpan Tcp) : KernelEntry
 /// A task that gets connections from packet filter rules instead of IPVS. When this entry is removed, its tracked UDP connections
 /// and its connections without a reply are deleted. Otherwise clients would continue to send packets there.
 /// </summary>
-/// <param name="Service">The name of the service.</param>
-/// <param name="Address">The address of the task.</param>
 internal sealed record BackendEntry(string Service, IPAddress Address) : KernelEntry
 {
     public override object Key => (nameof(BackendEntry), Service, Address);
@@ -213,8 +208,6 @@ internal sealed record BackendEntry(string Service, IPAddress Address) : KernelE
 }
 
 /// <summary>All packet filter rules of one owner for one address family.</summary>
-/// <param name="IsIPv6">Whether the rules are for IPv6.</param>
-/// <param name="Rules">The rules in order.</param>
 internal sealed record RulesEntry(bool IsIPv6, IReadOnlyList<PacketRule> Rules) : KernelEntry
 {
     public override object Key => (nameof(RulesEntry), IsIPv6);

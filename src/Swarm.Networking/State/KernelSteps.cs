@@ -51,7 +51,6 @@ internal sealed class KernelSteps(
     }
 
     /// <summary>Adds and updates entries.</summary>
-    /// <param name="changes">The changes, with the links first.</param>
     /// <returns>The second ends of link pairs that do not exist, although they should have been created with their first ends.</returns>
     public IReadOnlyList<LinkEntry> Create(IReadOnlyList<KernelChange> changes)
     {
@@ -72,7 +71,6 @@ internal sealed class KernelSteps(
     }
 
     /// <summary>Adds, updates and removes IPVS services and destinations.</summary>
-    /// <param name="changes">The changes.</param>
     public void ApplyIpvs(IReadOnlyList<KernelChange> changes)
     {
         KernelChange[] steps = [.. changes.Where(static c => c.Entry is ServiceEntry or DestinationEntry).OrderBy(OrderOf)];

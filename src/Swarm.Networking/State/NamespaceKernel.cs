@@ -37,7 +37,6 @@ internal sealed class NamespaceKernel : IDisposable
         _rules = new NamespaceRules(ns, owner, backend);
     }
 
-    /// <summary>The network namespace.</summary>
     public NetworkNamespace Namespace => _namespace;
 
     /// <summary>Whether everything in the namespace belongs to the owner.</summary>
@@ -48,7 +47,6 @@ internal sealed class NamespaceKernel : IDisposable
     /// </summary>
     public int Group { get; }
 
-    /// <summary>The IPVS client for the namespace.</summary>
     public IpvsClient Ipvs => _ipvs ??= _namespace.Run(static () => new IpvsClient());
 
     /// <summary>Reads the current entries.</summary>
@@ -101,7 +99,6 @@ internal sealed class NamespaceKernel : IDisposable
     /// <summary>Whether a link belongs to the owner.</summary>
     public bool IsOwned(Link link) => link.Name != "lo" && (IsOwn || link.Group == Group);
 
-    /// <summary>Whether the namespace has a link with this name.</summary>
     public bool HasLink(string name) => _links.FindLink(name) is not null;
 
     /// <summary>Removes a link and the other end of its pair.</summary>
@@ -129,7 +126,6 @@ internal sealed class NamespaceKernel : IDisposable
         _links.Apply(batch, new List<NetlinkFailure>());
     }
 
-    /// <inheritdoc/>
     public void Dispose()
     {
         _ipvs?.Dispose();

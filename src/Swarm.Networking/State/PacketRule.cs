@@ -91,11 +91,8 @@ internal abstract record PacketAction
     /// </summary>
     public sealed record AcceptForwarded : PacketAction;
 
-    /// <summary>Drops the packet.</summary>
     public sealed record Drop : PacketAction;
 
-    /// <summary>Sets the mark of the packet.</summary>
-    /// <param name="Mark">The mark.</param>
     public sealed record SetMark(uint Mark) : PacketAction;
 
     /// <summary>Redirects the connection to one of several targets, according to their weights.</summary>

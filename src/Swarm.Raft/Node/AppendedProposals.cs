@@ -73,7 +73,6 @@ internal sealed class AppendedProposals(RaftNode node)
         _proposed.RemoveRange(kept, _proposed.Count - kept);
     }
 
-    /// <summary>Rejects the proposals up to an index.</summary>
     internal void RejectUpTo(ulong index, RaftErrorCode code)
     {
         while (_first < _proposed.Count && _proposed[_first].Index <= index)

@@ -263,7 +263,6 @@ internal sealed class ApplyQueue(
 /// <summary>One item of work for the apply queue. Exactly one of its parts is set.</summary>
 internal readonly struct ApplyWork
 {
-    /// <summary>Entries to apply.</summary>
     internal ReadOnlyMemory<LogEntry> Entries { get; init; }
 
     /// <summary>A snapshot that replaces the state of the program.</summary>

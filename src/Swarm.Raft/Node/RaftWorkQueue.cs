@@ -24,7 +24,6 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Post(Action work)
     {
         ArgumentNullException.ThrowIfNull(work);

@@ -177,6 +177,4 @@ internal sealed record DirectoryRecord(ulong Directory)
 }
 
 /// <summary>One of the first members of a group.</summary>
-/// <param name="Directory">The number of its directory.</param>
-/// <param name="Address">Its address.</param>
 internal readonly record struct FirstMember(ulong Directory, string Address);

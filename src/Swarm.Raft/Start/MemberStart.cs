@@ -116,8 +116,6 @@ internal sealed class MemberStart
     /// Accepts the invitation of a group. The group sends it before it adds the member, and never afterwards. So the member can use this id
     /// although its log is empty.
     /// </summary>
-    /// <param name="history">The history of the group.</param>
-    /// <param name="id">The id that the member will have.</param>
     internal void Invite(ulong history, ulong id)
     {
         if (!IsDecided && _joins && id == _id)

@@ -16,7 +16,6 @@ namespace Swarm.Rpc;
 /// </remarks>
 internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func<ServerCallContext, PeerIdentity> getPeer) : Interceptor
 {
-    /// <inheritdoc/>
     public override Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
     {
@@ -24,7 +23,6 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         return continuation(request, context);
     }
 
-    /// <inheritdoc/>
     public override Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
@@ -34,7 +32,6 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         return continuation(requestStream, context);
     }
 
-    /// <inheritdoc/>
     public override Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
@@ -42,7 +39,6 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
         ServerStreamingServerMethod<TRequest, TResponse> continuation) =>
         continuation(request, CheckMessages(responseStream, Authorize(context), context), context);
 
-    /// <inheritdoc/>
     public override Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,
@@ -73,8 +69,6 @@ internal sealed class AuthorizationInterceptor(CallerAuthorizer authorizer, Func
 /// <summary>
 /// Runs a check before each message of a response stream. If the check throws, the message is not sent and the call ends.
 /// </summary>
-/// <param name="inner">The response stream.</param>
-/// <param name="check">The check.</param>
 internal sealed class CheckedStreamWriter<T>(IServerStreamWriter<T> inner, Action check) : IServerStreamWriter<T>
 {
     public WriteOptions? WriteOptions

@@ -12,7 +12,6 @@ internal sealed record CallerIdentity(
     CallerRole Role, string NodeId = "", string Organization = "", string RemoteAddress = "", bool IsLocal = false, string ForwardedBy = "")
     : ICallerIdentity
 {
-    /// <inheritdoc/>
     public string CertificateDigest { get; init; } = "";
 
     /// <summary>Gets the identity of a caller without a certificate.</summary>

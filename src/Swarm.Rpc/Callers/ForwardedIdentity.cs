@@ -58,7 +58,6 @@ internal sealed record ForwardedIdentity(CertificateSubject? Subject, string Rem
     public static bool IsPart(string key) => key is Marker or Name or Organization or Unit or Digest or Address or Redirect;
 
     /// <summary>Gets the address of the connection on which a call arrived at the manager that forwarded it.</summary>
-    /// <param name="headers">The headers of the call.</param>
     /// <returns>The address that the manager sent. Empty if the call was not forwarded.</returns>
     public static string RedirectedFrom(Metadata headers)
     {
@@ -67,7 +66,6 @@ internal sealed record ForwardedIdentity(CertificateSubject? Subject, string Rem
     }
 
     /// <summary>Checks whether a call was already forwarded. Such a call must not be forwarded again.</summary>
-    /// <param name="headers">The headers of the call.</param>
     /// <returns>True if the call was forwarded.</returns>
     public static bool IsForwarded(Metadata headers) => headers.Any(h => h.Key == Redirect);
 

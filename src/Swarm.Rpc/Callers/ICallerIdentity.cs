@@ -8,7 +8,6 @@ namespace Swarm.Rpc;
 /// </summary>
 internal interface ICallerIdentity
 {
-    /// <summary>Gets the role.</summary>
     CallerRole Role { get; }
 
     /// <summary>Gets the id of the node or of the client. Empty for a caller without a certificate.</summary>

@@ -12,8 +12,6 @@ internal static class ServerCallContextExtensions
     /// Gets the identity of the caller. It is set before the service runs. It works in the same way over TLS, the control socket and in
     /// memory.
     /// </summary>
-    /// <param name="context">The call.</param>
-    /// <returns>The caller.</returns>
     /// <exception cref="InvalidOperationException">The service is not served by this package.</exception>
     public static ICallerIdentity GetCaller(this ServerCallContext context)
     {
@@ -24,8 +22,6 @@ internal static class ServerCallContextExtensions
     }
 
     /// <summary>Sets the identity of the caller. Interceptors for authorization use it, and tests that call a service directly.</summary>
-    /// <param name="context">The call.</param>
-    /// <param name="caller">The caller.</param>
     public static void SetCaller(this ServerCallContext context, ICallerIdentity caller)
     {
         ArgumentNullException.ThrowIfNull(context);

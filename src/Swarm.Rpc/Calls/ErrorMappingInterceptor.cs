@@ -16,7 +16,6 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 
-    /// <inheritdoc/>
     public override async Task<TResponse> UnaryServerHandler<TRequest, TResponse>(
         TRequest request, ServerCallContext context, UnaryServerMethod<TRequest, TResponse> continuation)
     {
@@ -30,7 +29,6 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         }
     }
 
-    /// <inheritdoc/>
     public override async Task<TResponse> ClientStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         ServerCallContext context,
@@ -51,7 +49,6 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         }
     }
 
-    /// <inheritdoc/>
     public override async Task ServerStreamingServerHandler<TRequest, TResponse>(
         TRequest request,
         IServerStreamWriter<TResponse> responseStream,
@@ -68,7 +65,6 @@ internal sealed class ErrorMappingInterceptor(ILogger? logger = null) : Intercep
         }
     }
 
-    /// <inheritdoc/>
     public override async Task DuplexStreamingServerHandler<TRequest, TResponse>(
         IAsyncStreamReader<TRequest> requestStream,
         IServerStreamWriter<TResponse> responseStream,

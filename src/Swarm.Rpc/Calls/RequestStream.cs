@@ -18,7 +18,6 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
     private Task<bool> _reading = Task.FromResult(false);
     private bool _ended;
 
-    /// <inheritdoc/>
     public T Current => inner.Current;
 
     /// <summary>Creates a stream.</summary>
@@ -28,7 +27,6 @@ internal sealed class RequestStream<T>(IAsyncStreamReader<T> inner) : IAsyncStre
     /// </returns>
     public static RequestStream<T>? Create(IAsyncStreamReader<T> requests) => requests is InboxReader<T> ? null : new RequestStream<T>(requests);
 
-    /// <inheritdoc/>
     public Task<bool> MoveNext(CancellationToken cancellationToken)
     {
         Task<bool> next;

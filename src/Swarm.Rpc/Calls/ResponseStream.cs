@@ -18,17 +18,14 @@ internal sealed class ResponseStream<T>(IServerStreamWriter<T> inner) : IServerS
     private Task _writing = Task.CompletedTask;
     private bool _ended;
 
-    /// <inheritdoc/>
     public WriteOptions? WriteOptions
     {
         get => inner.WriteOptions;
         set => inner.WriteOptions = value;
     }
 
-    /// <inheritdoc/>
     public Task WriteAsync(T message) => WriteAsync(message, CancellationToken.None);
 
-    /// <inheritdoc/>
     public Task WriteAsync(T message, CancellationToken cancellationToken)
     {
         lock (_gate)

@@ -10,7 +10,6 @@ internal static class ServiceInterception
     /// <summary>Creates a service definition whose calls pass through interceptors first.</summary>
     /// <param name="service">The service.</param>
     /// <param name="interceptors">The interceptors. The first one is the outermost.</param>
-    /// <returns>The new definition.</returns>
     public static ServerServiceDefinition With(this ServerServiceDefinition service, params ReadOnlySpan<Interceptor> interceptors)
     {
         ArgumentNullException.ThrowIfNull(service);

@@ -14,6 +14,5 @@ internal interface ILinkPolicy
     /// <param name="from">The name of the host that sends.</param>
     /// <param name="to">The name of the host that receives.</param>
     /// <param name="size">The size of the message in bytes. 0 if the transmission contains no message.</param>
-    /// <returns>The decision.</returns>
     LinkDecision Decide(string from, string to, int size);
 }

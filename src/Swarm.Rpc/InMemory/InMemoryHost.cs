@@ -24,7 +24,6 @@ internal sealed class InMemoryHost : IRpcTransport
     /// <summary>Gets the name of the host. The <see cref="ILinkPolicy"/> receives the same name.</summary>
     public string Name { get; }
 
-    /// <inheritdoc/>
     public IRpcConnector CreateConnector(RpcTrust trust) => new InMemoryConnector(_network, new LinkEnd(Name, _mailbox), trust);
 
     /// <summary>Starts to serve services at an address.</summary>

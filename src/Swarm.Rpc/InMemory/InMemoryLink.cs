@@ -374,7 +374,7 @@ internal sealed class InMemoryLink
                 throw new SwarmException(SwarmErrorCode.Unauthenticated, "the server or this node has no certificate");
             }
 
-            ICertificateIssuer issuer = _network.Options.Issuer;
+            CertificateIssuer issuer = _network.Options.Issuer;
             issuer.Verify(certificate, root, Client.Mailbox.Time.GetUtcNow());
             NodeCertificateInfo info = issuer.Read(certificate, root);
             lock (_gate)

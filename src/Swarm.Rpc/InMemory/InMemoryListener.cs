@@ -44,7 +44,7 @@ internal sealed class InMemoryListener(
             throw new SwarmException(SwarmErrorCode.Unavailable, "the server has no certificate yet");
         }
 
-        ICertificateIssuer issuer = network.Options.Issuer;
+        CertificateIssuer issuer = network.Options.Issuer;
         CertificateInfo info = issuer.ReadSubject(callerPem);
         bool isLast = false;
         try

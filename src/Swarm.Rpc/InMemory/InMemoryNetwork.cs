@@ -38,12 +38,9 @@ internal sealed class InMemoryNetwork
     /// <summary>Adds a host. Use the same name again to restart a host that crashed.</summary>
     /// <param name="name">The name of the host. The addresses of its listeners do not have to contain it.</param>
     /// <param name="mailbox">The mailbox that processes what arrives on the host's connections.</param>
-    /// <returns>The host.</returns>
     public InMemoryHost AddHost(string name, Mailbox mailbox) => new(this, name, mailbox);
 
     /// <summary>Breaks all connections between two hosts. Open calls fail with Unavailable on both sides.</summary>
-    /// <param name="host">One host.</param>
-    /// <param name="other">The other host.</param>
     public void Break(string host, string other)
     {
         foreach (InMemoryLink link in LinksOf(host))

@@ -14,7 +14,7 @@ internal sealed class InMemoryNetworkOptions
     /// Gets or sets the issuer that reads and verifies the certificates of both sides. The default issuer supports real certificates. In a
     /// simulation, set the issuer that creates the simulated certificates.
     /// </summary>
-    public ICertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
+    public CertificateIssuer Issuer { get; set; } = OperatingSystemCertificateIssuer.Instance;
 
     /// <summary>Gets or sets the maximum size of a message to a server, in bytes. Default: 4 MiB.</summary>
     public int MaxMessageSize { get; set; } = SwarmDefaults.MaxMessageSize;

@@ -8,15 +8,12 @@ internal readonly record struct LinkDecision(LinkAction Action, TimeSpan Delay)
 {
     /// <summary>Delivers the transmission after a delay.</summary>
     /// <param name="delay">The delay. Zero delivers it immediately.</param>
-    /// <returns>The decision.</returns>
     public static LinkDecision Deliver(TimeSpan delay = default) => new(LinkAction.Deliver, delay);
 
     /// <summary>Loses the transmission. See <see cref="LinkAction.Drop"/>.</summary>
-    /// <returns>The decision.</returns>
     public static LinkDecision Drop() => new(LinkAction.Drop, default);
 
     /// <summary>Breaks the connection. See <see cref="LinkAction.Reset"/>.</summary>
     /// <param name="delay">The time until both sides notice.</param>
-    /// <returns>The decision.</returns>
     public static LinkDecision Reset(TimeSpan delay = default) => new(LinkAction.Reset, delay);
 }

@@ -34,7 +34,6 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
 
     private readonly TimeProvider _time = time ?? TimeProvider.System;
 
-    /// <inheritdoc/>
     public async Task CheckAsync(Uri address, ByteString rootPem, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(address);
@@ -45,7 +44,6 @@ internal sealed class CfsslAuthority(Func<NodeCredentials?> credentials, TimePro
         _ = await SendAsync(request, address, rootPem, cancellationToken);
     }
 
-    /// <inheritdoc/>
     public async Task<ByteString> SignAsync(
         Uri address, ByteString rootPem, ExternalCertificateRequest request, CancellationToken cancellationToken)
     {

@@ -90,8 +90,6 @@ internal sealed class UnreachablePeerDetector(TimeSpan timeout)
     private TimeSpan? _unansweredSince;
 
     /// <summary>Processes the state of the connection. Call this method several times within the time limit.</summary>
-    /// <param name="state">The current state.</param>
-    /// <param name="now">The time, from any start.</param>
     /// <returns>True if the machine is unreachable.</returns>
     public bool Step(TcpState state, TimeSpan now)
     {

@@ -35,10 +35,8 @@ internal sealed class VolumePluginSockets : IVolumePlugins, IDisposable
         Names = [.. _channels.Keys];
     }
 
-    /// <inheritdoc/>
     public IReadOnlyList<string> Names { get; }
 
-    /// <inheritdoc/>
     public CallInvoker? Find(string name) => _channels.GetValueOrDefault(name)?.CreateCallInvoker();
 
     /// <summary>Closes all connections.</summary>

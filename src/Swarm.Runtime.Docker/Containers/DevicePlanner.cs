@@ -20,9 +20,6 @@ internal static partial class DevicePlanner
     private const char PathSeparator = '+';
 
     /// <summary>Adds the devices of a task to the request for its container.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="volumes">The cluster volumes that are devices.</param>
-    /// <param name="host">The request.</param>
     public static void Put(ApiTask task, IEnumerable<DeviceMapping> volumes, HostConfig host)
     {
         string[] names = [.. ClaimedResources.GetNames(task).Distinct(StringComparer.Ordinal)];

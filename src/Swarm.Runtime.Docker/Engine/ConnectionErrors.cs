@@ -15,8 +15,6 @@ internal static class ConnectionErrors
     private const string Ended = "it closed the connection during its response";
     private const string BrokenOff = "it closed the connection";
 
-    /// <param name="address">The address of the engine.</param>
-    /// <param name="error">The error of the connection.</param>
     public static string Describe(EngineAddress address, Exception error)
     {
         string text = Describe(address.SocketPath is not null, error);

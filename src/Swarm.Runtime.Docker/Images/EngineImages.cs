@@ -11,7 +11,6 @@ using Swarm.Runtime.Docker.Engine;
 namespace Swarm.Runtime.Docker.Images;
 
 /// <summary>The images of one engine. Thread-safe.</summary>
-/// <param name="access">The connection to the engine.</param>
 internal sealed class EngineImages(EngineAccess access) : INodeImages
 {
     // Old engines return this text for an image without a name.

@@ -12,7 +12,6 @@ namespace Swarm.Runtime.Docker.Networks;
 /// <summary>Decides whether a network must be created in the engine. Pure functions.</summary>
 internal static class EngineNetworkPlanner
 {
-    /// <summary>The label with the id of the network object.</summary>
     public const string IdLabel = NetworkObjects.EngineNetworkLabel;
 
     /// <summary>The label with a hash of the settings. Engines cannot change the settings of a network.</summary>

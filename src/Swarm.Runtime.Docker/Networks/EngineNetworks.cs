@@ -76,8 +76,6 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     /// <summary>Tries again to create the networks that failed.</summary>
-    /// <param name="nodeId">The node that owns the networks.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     public async Task RetryAsync(string nodeId, CancellationToken cancellationToken)
     {
         IReadOnlyList<ContainerNetwork> due = [];
@@ -96,10 +94,6 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     /// <summary>Lets users' containers continue that are not running or not connected only because the node was not ready.</summary>
-    /// <param name="nodeId">The node that owns the networks.</param>
-    /// <param name="driver">The driver of the node.</param>
-    /// <param name="attachable">The networks for users: see <see cref="EngineNetworkPlanner.IsAttachable"/>.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     public async Task ContinueUsersAsync(
         string nodeId, string driver, IReadOnlyDictionary<string, string> attachable, CancellationToken cancellationToken)
     {
@@ -182,7 +176,6 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
         }
     }
 
-    /// <summary>Gets all networks of the engine.</summary>
     public async Task<List<NetworkResponse>> ListAsync(CancellationToken cancellationToken) => [.. await access.CallAsync<IList<NetworkResponse>>(
         static (client, token) => client.Networks.ListNetworksAsync(null, token), cancellationToken)];
 
@@ -380,7 +373,6 @@ internal sealed class NetworkProblems
     public void Add(ContainerNetwork network, string reason, DateTimeOffset now) =>
         _failed[network.Id] = (network, reason, _failed.TryGetValue(network.Id, out var before) ? before.Since : now);
 
-    /// <summary>The engine has a network.</summary>
     public void Remove(string networkId) => _failed.Remove(networkId);
 
     /// <summary>Gets the networks to try again.</summary>

@@ -6,9 +6,6 @@ using Swarm.Runtime.Docker.Containers;
 namespace Swarm.Runtime.Docker.Networks;
 
 /// <summary>A container that a node started under an earlier id.</summary>
-/// <param name="Id">The id of the container.</param>
-/// <param name="NodeId">The earlier id of the node.</param>
-/// <param name="TaskId">The id of the task.</param>
 internal sealed record FormerContainer(string Id, string NodeId, string TaskId);
 
 /// <summary>Finds the containers that a node started under earlier ids. Pure functions.</summary>

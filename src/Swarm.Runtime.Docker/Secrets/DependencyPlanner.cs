@@ -80,7 +80,6 @@ internal static class DependencyPlanner
 /// </summary>
 internal sealed class DependencyFile(string hostPath, string target, ByteString data, uint user, uint group, UnixFileMode mode)
 {
-    /// <summary>The path on the host.</summary>
     public string HostPath => hostPath;
 
     /// <summary>The path in the container.</summary>

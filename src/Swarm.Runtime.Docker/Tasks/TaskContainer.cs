@@ -33,7 +33,6 @@ internal sealed class TaskContainer(ApiTask task, DockerServices services)
     /// <summary>The id of the container. Null until the container was created or found.</summary>
     public string? Id { get; private set; }
 
-    /// <summary>The name of the container.</summary>
     public string Name { get; } = TaskNaming.Name(task);
 
     /// <summary>Completes when <see cref="Id"/> is known.</summary>

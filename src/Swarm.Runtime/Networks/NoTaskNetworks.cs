@@ -14,24 +14,20 @@ internal sealed class NoTaskNetworks : ITaskNetworks
     /// <summary>The only instance.</summary>
     public static NoTaskNetworks Instance { get; } = new();
 
-    /// <inheritdoc/>
     public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default)
     {
         Check(task);
         return Task.FromResult<TaskNamespace?>(null);
     }
 
-    /// <inheritdoc/>
     public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default)
     {
         Check(task);
         return Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
     }
 
-    /// <inheritdoc/>
     public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
-    /// <inheritdoc/>
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     // Networks without addresses exist on each node.

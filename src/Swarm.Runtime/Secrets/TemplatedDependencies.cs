@@ -38,10 +38,8 @@ internal sealed class TemplatedDependencies(ITaskDependencies source, ApiTask ta
             : config;
     }
 
-    /// <inheritdoc/>
     public string? GetVolumePath(string id) => source.GetVolumePath(id);
 
-    /// <inheritdoc/>
     public ITaskNetworks Networks => source.Networks;
 
     /// <summary>Creates the template context for the environment variables of the task, which can contain secrets and configs.</summary>

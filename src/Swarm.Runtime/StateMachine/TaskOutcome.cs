@@ -10,7 +10,6 @@ namespace Swarm.Runtime;
 internal readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcomeKind Kind, string Error = "")
 {
     /// <summary>Creates the result of a successful operation.</summary>
-    /// <param name="operation">The operation.</param>
     /// <returns>The result.</returns>
     public static TaskOutcome Success(TaskOperation operation) => new(operation, TaskOutcomeKind.Succeeded);
 

@@ -30,8 +30,6 @@ internal static class TaskStateMachine
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>Decides the next operation for a task without an operation in progress.</summary>
-    /// <param name="observed">The observed state.</param>
-    /// <param name="desired">The desired state.</param>
     /// <returns>The decision. Its message is empty if the state stays the same.</returns>
     public static TaskDecision Next(TaskState observed, TaskState desired)
     {
@@ -63,7 +61,6 @@ internal static class TaskStateMachine
     /// <param name="observed">The observed state.</param>
     /// <param name="desired">The current desired state. It may have changed during the operation.</param>
     /// <param name="outcome">The result of the operation.</param>
-    /// <returns>The decision.</returns>
     public static TaskDecision After(TaskState observed, TaskState desired, in TaskOutcome outcome)
     {
         if (observed.IsTerminal())

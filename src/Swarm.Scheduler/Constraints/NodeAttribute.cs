@@ -42,13 +42,11 @@ internal readonly struct NodeAttribute
         /// <summary>No property: the key is unknown.</summary>
         Unknown,
 
-        /// <summary>The id.</summary>
         Id,
 
         /// <summary>The host name, if it belongs to the node.</summary>
         Hostname,
 
-        /// <summary>The address.</summary>
         Address,
 
         /// <summary>The observed role.</summary>

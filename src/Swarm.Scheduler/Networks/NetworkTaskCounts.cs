@@ -16,7 +16,6 @@ internal sealed class NetworkTaskCounts
     private readonly Dictionary<string, (int OnDockerEngines, int OnNodes)> _tasks = new(StringComparer.Ordinal);
     private bool _hasFreedNetworks;
 
-    /// <summary>Gets the reach of a node.</summary>
     public static NetworkReach ReachOf(Node node) => DockerWorkers.IsDockerEngine(node) ? NetworkReach.DockerEngines
         : DockerWorkers.HasGossip(node) ? NetworkReach.All : NetworkReach.Nodes;
 
@@ -87,6 +86,5 @@ internal enum NetworkReach
     /// <summary>Nodes of this project.</summary>
     Nodes = 2,
 
-    /// <summary>All nodes.</summary>
     All = DockerEngines | Nodes,
 }

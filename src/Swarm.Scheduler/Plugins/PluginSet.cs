@@ -38,9 +38,6 @@ internal sealed class PluginSet
     public ILookup<Type, (string Plugin, QueueingHint Hint)> ObjectHints { get; }
 
     /// <summary>Finds the first filter that rejects a node.</summary>
-    /// <param name="context">The task.</param>
-    /// <param name="node">The node.</param>
-    /// <param name="filter">The number of the filter.</param>
     /// <returns>The reason. Null if all filters accept the node.</returns>
     public string? Filter(PlacementContext context, NodeInfo node, out int filter)
     {

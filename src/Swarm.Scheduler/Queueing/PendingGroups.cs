@@ -71,7 +71,6 @@ internal sealed class PendingGroups
         }
     }
 
-    /// <summary>Removes a group with all its tasks.</summary>
     public void Remove(TaskGroup group)
     {
         foreach (PendingTask pending in group.Tasks.ToArray())

@@ -35,7 +35,6 @@ internal sealed class TaskGroup(ApiTask first, long number) : IComparable<TaskGr
     /// <summary>The number of node changes at the time of the explanation in <see cref="Failure"/>.</summary>
     public long ExplainedAt { get; set; }
 
-    /// <summary>The places in the lists of <see cref="WaitingGroups"/>.</summary>
     public (LinkedListNode<TaskGroup>? ByChange, LinkedListNode<TaskGroup>? ByExplanation) Places { get; set; }
 
     /// <summary>The creation time of the oldest task.</summary>

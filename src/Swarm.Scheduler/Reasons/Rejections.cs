@@ -18,9 +18,6 @@ internal sealed class Rejections
     public static string Describe(string reason, int nodes) => nodes == 1 ? reason + " on 1 node" : $"{reason} on {nodes} nodes";
 
     /// <summary>Adds rejected nodes.</summary>
-    /// <param name="filter">The number of the filter.</param>
-    /// <param name="reason">The reason.</param>
-    /// <param name="nodes">The number of nodes.</param>
     public void Add(int filter, string reason, int nodes = 1)
     {
         int last = -1;

@@ -170,7 +170,6 @@ internal sealed class MovableService
         }
     }
 
-    /// <summary>The id of the service.</summary>
     public string Id { get; } = "";
 
     /// <summary>The labels over whose values the tasks are spread first.</summary>

@@ -15,7 +15,6 @@ internal sealed class VolumeSet
     private readonly Dictionary<string, List<VolumeUser>> _users = new(StringComparer.Ordinal);
     private bool _hasFreedVolumes;
 
-    /// <summary>Adds or updates a volume.</summary>
     public void AddOrUpdate(Volume volume)
     {
         Remove(volume.Id);

@@ -27,7 +27,6 @@ internal sealed class ChangeTokens
     }
 
     /// <summary>Removes the tokens that must report a change.</summary>
-    /// <param name="changes">The changes.</param>
     /// <returns>The sources of the tokens. The caller cancels them.</returns>
     public IReadOnlyList<CancellationTokenSource> Take(TableChanges changes)
     {

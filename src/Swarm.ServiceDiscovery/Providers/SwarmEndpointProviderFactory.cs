@@ -9,14 +9,11 @@ using Swarm.Core;
 namespace Swarm.ServiceDiscovery.Providers;
 
 /// <summary>Connects Microsoft.Extensions.ServiceDiscovery with the services of a cluster.</summary>
-/// <param name="endpoints">Finds the endpoints.</param>
-/// <param name="options">The schemes that the program allows.</param>
 internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IOptions<ServiceDiscoveryOptions> options)
     : IServiceEndpointProviderFactory
 {
     private const string LocalHost = "localhost";
 
-    /// <inheritdoc/>
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
         ArgumentNullException.ThrowIfNull(query);
@@ -55,7 +52,6 @@ internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQue
     /// <summary>Gets the name that requests contain as their host, as if the caller had used DNS.</summary>
     public string HostName => query.Service;
 
-    /// <inheritdoc/>
     public async ValueTask PopulateAsync(IServiceEndpointBuilder endpoints, CancellationToken cancellationToken)
     {
         // An earlier provider has priority, for example the configuration of the program.
@@ -78,7 +74,6 @@ internal sealed class SwarmEndpointProvider(ISwarmEndpoints cluster, EndpointQue
         }
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => default;
 
     /// <summary>Gets the name of this provider for the logs of service discovery.</summary>

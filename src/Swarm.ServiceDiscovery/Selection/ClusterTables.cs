@@ -38,7 +38,6 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     /// <summary>Finds the endpoints of a service.</summary>
     /// <param name="query">The query.</param>
     /// <param name="serviceId">The id of the service. Null if it does not exist.</param>
-    /// <returns>The endpoints.</returns>
     public IReadOnlyList<SwarmEndpoint> Find(EndpointQuery query, out string? serviceId) =>
         _serviceIds.TryGetValue(query.Service, out serviceId) && _tasksOfServices.TryGetValue(serviceId, out var tasks)
             ? new EndpointSelector(_services[serviceId], _nodes, IsShared, query).Select(tasks.Values)
@@ -97,7 +96,6 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     }
 
     /// <summary>Gets the changes since the last call.</summary>
-    /// <returns>The changes.</returns>
     public TableChanges TakeChanges()
     {
         var changes = new TableChanges(_hasListChanged, _haveAllChanged, _changedServices);

@@ -10,7 +10,6 @@ namespace Swarm.ServiceDiscovery.Selection;
 internal static class EndpointFacts
 {
     /// <summary>Gets whether a task can get requests. A task with a health check is RUNNING only while it is healthy.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>The standing of the task, without its node.</returns>
     public static TaskStanding GetStanding(ApiTask? task) =>
         task is null || task.ObservedState() != TaskState.Running ? TaskStanding.None
@@ -43,12 +42,10 @@ internal static class EndpointFacts
         && before.Status?.Addr == after.Status?.Addr;
 
     /// <summary>Gets whether the tasks of a node can respond. After a change of leader, a node can be UNKNOWN for a time.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>False if the node is DOWN.</returns>
     public static bool IsUp(Node node) => node.Status?.State != NodeStatus.Types.State.Down;
 
     /// <summary>Gets whether a node forwards ports that are published on all nodes.</summary>
-    /// <param name="node">The node.</param>
     /// <returns>True if the node reports the driver for networks of the cluster.</returns>
     public static bool HasOverlays(Node node) => node.HasNetworkDriver(NetworkObjects.Overlay);
 }

@@ -27,7 +27,6 @@ internal sealed class EndpointSelector(
     private PortConfig? _publishedEverywhere;
 
     /// <summary>Selects the endpoints.</summary>
-    /// <param name="tasks">The tasks of the service.</param>
     /// <returns>
     /// The endpoints, ordered by id. Tasks that will stop are included only if no other task can respond. The same applies to tasks on nodes
     /// that are DOWN, because often only the agent of such a node has stopped.

@@ -16,8 +16,6 @@ internal static class PortSelection
     /// Gets the TCP ports of a task: first the ports of its service, then other ports that the task has reported. Ports of the node that
     /// the task has not reported are last, because perhaps nothing listens there.
     /// </summary>
-    /// <param name="service">The service.</param>
-    /// <param name="task">The task.</param>
     /// <returns>The ports. For a port on the task's node, the published port is the port that the task has reported.</returns>
     public static List<PortConfig> GetPorts(Service service, ApiTask task)
     {
@@ -72,14 +70,12 @@ internal static class PortSelection
     }
 
     /// <summary>Gets the number of the requested port.</summary>
-    /// <param name="query">The query.</param>
     /// <returns>Null if the query has no port, or the name of a port.</returns>
     public static uint? GetNumber(EndpointQuery query) =>
         uint.TryParse(query.Port, NumberStyles.None, CultureInfo.InvariantCulture, out uint number) && number is > 0 and <= ushort.MaxValue
             ? number : null;
 
     /// <summary>Gets whether a port uses TLS, as far as its name and number show it.</summary>
-    /// <param name="port">The port.</param>
     /// <returns>True for the name <c>https</c> and for port 443.</returns>
     public static bool IsHttps(PortConfig port) => HasName(port, Https) || port.TargetPort == HttpsPort;
 

@@ -57,7 +57,6 @@ internal sealed class FaultyProposer : IProposer, IDisposable
     /// <summary>Gets the number of entries that committed after their leadership term had ended.</summary>
     public int EntriesCommittedLate { get; private set; }
 
-    /// <inheritdoc/>
     public void Start(ILogListener listener)
     {
         ArgumentNullException.ThrowIfNull(listener);
@@ -65,14 +64,12 @@ internal sealed class FaultyProposer : IProposer, IDisposable
         ScheduleAfter(TimeSpan.Zero, StartLeading);
     }
 
-    /// <inheritdoc/>
     public void Propose(StoreProposal proposal)
     {
         ArgumentNullException.ThrowIfNull(proposal);
         _mailbox.Post(() => Append(proposal));
     }
 
-    /// <inheritdoc/>
     public void StepDown(ulong term, string reason) => _mailbox.Post(() =>
     {
         if (term == _term)

@@ -61,7 +61,6 @@ internal static class EntryActions
         return action;
     }
 
-    /// <summary>Gets the object of an action.</summary>
     public static IStoreObject Target(StoreAction action) => action.TargetCase switch
     {
         StoreAction.TargetOneofCase.Node => action.Node,

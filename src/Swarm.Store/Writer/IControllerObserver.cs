@@ -10,11 +10,8 @@ internal interface IControllerObserver
     void Started();
 
     /// <summary>The controller has ended its run.</summary>
-    /// <param name="controller">The name of the controller.</param>
     void Ended(string controller);
 
     /// <summary>A controller counted an event. See <see cref="IControllerContext.CountEvent"/>.</summary>
-    /// <param name="controller">The name of the controller.</param>
-    /// <param name="name">The name of the event.</param>
     void Counted(string controller, string name);
 }

@@ -16,7 +16,6 @@ internal sealed class TestClusterClock(TestClusterMailboxes mailboxes, Action<Ti
     /// <summary>Gets whether the cluster uses a fake clock.</summary>
     public bool IsFake => advance is not null;
 
-    /// <summary>Advances the clock.</summary>
     public async Task AdvanceAsync(TimeSpan duration)
     {
         await WaitForIdleAsync();

@@ -53,7 +53,6 @@ internal sealed class TestNodeProgram : IAsyncDisposable
         Node = _services.GetRequiredService<SwarmNode>();
     }
 
-    /// <summary>Gets the node.</summary>
     public SwarmNode Node { get; }
 
     /// <summary>Starts the node, then the other hosted services.</summary>

@@ -20,7 +20,6 @@ internal sealed class RepeatedCalls(SimulatedCluster cluster, Action<string> cou
     /// Finds the result if an earlier attempt with an unknown outcome has succeeded. The parameter is the error of the last attempt, for
     /// example because the name is in use. It returns null if the error has another reason.
     /// </param>
-    /// <returns>The result of the call.</returns>
     public T Run<T>(Func<Task<T>> call, Func<SwarmException, T?>? findResult = null)
     {
         bool isOutcomeUnknown = false;

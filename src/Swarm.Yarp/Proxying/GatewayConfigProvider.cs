@@ -55,7 +55,6 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     /// <summary>Completes when the published services are known, or after the time limit for the first state of the cluster.</summary>
     public Task Loaded => _loaded.Task;
 
-    /// <inheritdoc/>
     public IProxyConfig GetConfig()
     {
         lock (_lock)
@@ -200,12 +199,9 @@ internal sealed class GatewayConfig(IReadOnlyList<ClusterConfig> clusters, Cance
 {
     private static readonly RouteConfig[] _routes = [GatewayRoute.CreateCatchAll()];
 
-    /// <inheritdoc/>
     public IReadOnlyList<RouteConfig> Routes => _routes;
 
-    /// <inheritdoc/>
     public IReadOnlyList<ClusterConfig> Clusters => clusters;
 
-    /// <inheritdoc/>
     public IChangeToken ChangeToken { get; } = new CancellationChangeToken(changed);
 }

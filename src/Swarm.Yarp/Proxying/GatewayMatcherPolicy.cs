@@ -17,10 +17,8 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
     /// <summary>Gets a number that is higher than the numbers of other policies. So only endpoints that match are left.</summary>
     public override int Order => 1000;
 
-    /// <inheritdoc/>
     public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(GatewayRoute.IsCatchAll);
 
-    /// <inheritdoc/>
     public async Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)
     {
         for (int i = 0; i < candidates.Count; i++)

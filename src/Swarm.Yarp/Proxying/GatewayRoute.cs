@@ -13,7 +13,6 @@ namespace Swarm.Yarp.Proxying;
 /// The route of a published service. YARP knows only one route for all services. So this class creates the endpoint that YARP would create
 /// for a route of its own. Thread-safe.
 /// </summary>
-/// <param name="service">The service.</param>
 internal sealed class GatewayRoute(PublishedService service)
 {
     /// <summary>The id of the only route that YARP knows.</summary>
@@ -22,19 +21,15 @@ internal sealed class GatewayRoute(PublishedService service)
     private readonly Lock _lock = new();
     private (Endpoint Template, Endpoint Endpoint)? _created;
 
-    /// <summary>Gets the service.</summary>
     public PublishedService Service => service;
 
     /// <summary>Creates the only route that YARP knows. Endpoints of the program have priority, but not its fallback endpoints.</summary>
-    /// <returns>The route.</returns>
     public static RouteConfig CreateCatchAll() => new()
     {
         RouteId = CatchAllId, Match = new RouteMatch { Path = "/{**path}" }, Order = 1000,
     };
 
     /// <summary>Gets whether an endpoint belongs to the only route that YARP knows.</summary>
-    /// <param name="endpoint">The endpoint.</param>
-    /// <returns>True for this endpoint.</returns>
     public static bool IsCatchAll(Endpoint endpoint) => endpoint.Metadata.GetMetadata<RouteModel>()?.Config.RouteId == CatchAllId;
 
     /// <summary>Gets the endpoint of this service.</summary>

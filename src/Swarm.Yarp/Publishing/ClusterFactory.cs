@@ -26,13 +26,9 @@ internal static class ClusterFactory
     };
 
     /// <summary>Gets the id of the cluster and of the route. Its prefix separates it from the ids of the program.</summary>
-    /// <param name="service">The service.</param>
-    /// <returns>The id.</returns>
     public static string GetId(PublishedService service) => "swarm/" + service.Name;
 
     /// <summary>Creates the configuration.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="endpoints">Its endpoints.</param>
     /// <returns>The configuration.</returns>
     public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints) => new()
     {

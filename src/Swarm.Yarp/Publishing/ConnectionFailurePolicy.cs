@@ -18,10 +18,8 @@ internal sealed class ConnectionFailurePolicy(IDestinationHealthUpdater health) 
 
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(5);
 
-    /// <inheritdoc/>
     public string Name => PolicyName;
 
-    /// <inheritdoc/>
     public void RequestProxied(HttpContext context, ClusterState cluster, DestinationState destination)
     {
         if (context.GetForwarderErrorFeature() is { } failure && IsConnectionFailure(failure))

@@ -7,7 +7,6 @@ namespace Swarm.Yarp.Publishing;
 /// Finds the service for a request. ASP.NET Core rebuilds its own tables after each new route. With 1,000 host names, this takes almost a
 /// second. This table is fast to build. Immutable and thread-safe.
 /// </summary>
-/// <typeparam name="T">The type of the routes.</typeparam>
 internal sealed class RouteTable<T>
     where T : class
 {

@@ -7,12 +7,10 @@ using Yarp.ReverseProxy.Configuration;
 namespace Swarm.Yarp.Publishing;
 
 /// <summary>A published service with its last known endpoints. Not thread-safe.</summary>
-/// <param name="route">The route of the service.</param>
 internal sealed class ServicePublication(GatewayRoute route)
 {
     private SwarmEndpointList? _found;
 
-    /// <summary>Gets the route of the service.</summary>
     public GatewayRoute Route => route;
 
     /// <summary>Gets the configuration for YARP. Null before the first <see cref="RefreshAsync"/>.</summary>
@@ -22,7 +20,6 @@ internal sealed class ServicePublication(GatewayRoute route)
     /// <param name="endpoints">Finds the endpoints.</param>
     /// <param name="observe">Receives the token for the next change.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
-    /// <returns>True if <see cref="Cluster"/> is new.</returns>
     public async ValueTask<bool> RefreshAsync(ISwarmEndpoints endpoints, Action<IChangeToken> observe, CancellationToken cancellationToken)
     {
         if (_found is { ChangeToken.HasChanged: false })

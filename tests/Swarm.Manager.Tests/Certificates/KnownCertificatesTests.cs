@@ -10,7 +10,7 @@ namespace Swarm.Manager.Tests.Ca;
 public sealed class KnownCertificatesTests
 {
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private static readonly ICertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, Now);
 
     [Fact]

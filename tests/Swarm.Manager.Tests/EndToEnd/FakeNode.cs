@@ -16,7 +16,7 @@ namespace Swarm.Manager.Tests.EndToEnd;
 
 /// <summary>A simple node for tests. It joins, keeps a session, reports its assigned tasks as running, and sends log lines.</summary>
 #pragma warning disable CA1001 // It lives as long as its ManagerWorld.
-internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, ICertificateIssuer issuer, string hostname)
+internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, CertificateIssuer issuer, string hostname)
 #pragma warning restore CA1001
 {
     private readonly NodeCredentialsSource _credentials = new();

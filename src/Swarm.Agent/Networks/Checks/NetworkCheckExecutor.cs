@@ -35,16 +35,13 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
         _work.Register(RuntimeNames.NetworkCheck, RunAsync);
     }
 
-    /// <inheritdoc/>
     public override Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) =>
         _work.ConfigureAsync(node, cancellationToken);
 
-    /// <inheritdoc/>
     public override Task ReconcileAsync(
         IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         _work.ReconcileAsync(knownTaskIds, cancellationToken);
 
-    /// <inheritdoc/>
     protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
     {
         ArgumentNullException.ThrowIfNull(task);

@@ -28,9 +28,6 @@ internal sealed class NetworkProbe : IDisposable
     }
 
     /// <summary>Runs one check. A failed check has a result with an error.</summary>
-    /// <param name="check">The check.</param>
-    /// <param name="stop">Ends the check.</param>
-    /// <returns>The result.</returns>
     public async Task<NetworkCheckResult> RunAsync(NetworkCheck check, CancellationToken stop)
     {
         try
@@ -51,7 +48,6 @@ internal sealed class NetworkProbe : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _task.Dispose();
 
     // Without a namespace, the connection starts in the namespace of the node.

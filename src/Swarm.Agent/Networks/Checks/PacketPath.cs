@@ -27,7 +27,6 @@ internal readonly record struct PacketPath(int LinkMtu, int LargestPacket)
     /// Measures the path to an address with echo requests. If small packets arrive and large packets do not, the method searches for the
     /// limit. This takes up to 20 s. Call it in the namespace of the sender.
     /// </summary>
-    /// <param name="address">The address.</param>
     /// <returns>The sizes.</returns>
     public static PacketPath Measure(IPAddress address)
     {

@@ -18,13 +18,10 @@ internal interface IContainerHost
     IReadOnlySet<string> GetLinks();
 
     /// <summary>Gets the connection to the manager of the current session. Waits for the next session if there is none.</summary>
-    /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>Calls the manager. Calls fail after the session has ended.</returns>
     Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Waits until the node knows a network and has an address for its balancer there.</summary>
-    /// <param name="networkId">The id of the network object.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The network. Do not change it.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the managers did not send the network in time.</exception>
     Task<NodeNetwork> GetNetworkAsync(string networkId, CancellationToken cancellationToken = default);

@@ -46,7 +46,6 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     /// <param name="networkId">The id of the network object.</param>
     /// <param name="requested">The address that the user requested. Null for any address.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The new task with its addresses.</returns>
     /// <exception cref="TaskControllerException">There is no address. The message contains the reason.</exception>
     public async Task<NetworkTask> AttachAsync(string networkId, IPAddress? requested, CancellationToken cancellationToken)
     {
@@ -81,7 +80,6 @@ internal sealed class AttachmentAddresses : IAsyncDisposable
     }
 
     /// <summary>Returns the addresses of a task to the managers in the background. Tries again until it succeeds.</summary>
-    /// <param name="taskId">The id of the attachment task.</param>
     public void Release(string taskId)
     {
         lock (_lock)
@@ -216,11 +214,9 @@ internal sealed class UnusedAttachments(TimeSpan grace)
     private readonly SortedDictionary<string, DateTimeOffset> _unusedSince = new(StringComparer.Ordinal);
 
     /// <summary>The engine no longer needs an attachment.</summary>
-    /// <param name="taskId">The id of the attachment task.</param>
     public void Release(string taskId) => _released.Add(taskId);
 
     /// <summary>The managers have removed an attachment.</summary>
-    /// <param name="taskId">The id of the attachment task.</param>
     public void Removed(string taskId) => _released.Remove(taskId);
 
     /// <summary>Gets the attachments to remove now.</summary>

@@ -71,13 +71,9 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     };
 
     /// <summary>Adds an address that a container will use. Without it, the container cannot join the network.</summary>
-    /// <param name="networkId">The id of the network object.</param>
-    /// <param name="address">The address.</param>
-    /// <param name="holder">The holder of the address.</param>
     public void Hold(string networkId, IPAddress address, AddressHolder holder) => _holders[(networkId, address)] = holder;
 
     /// <summary>Removes the addresses and endpoints of a task.</summary>
-    /// <param name="taskId">The id of the task.</param>
     /// <returns>The ids of the removed endpoints.</returns>
     public IReadOnlyList<string> Release(string taskId)
     {
@@ -92,7 +88,6 @@ internal sealed partial class DockerNetworkDriver(string name, DriverState state
     }
 
     /// <summary>Removes an endpoint.</summary>
-    /// <param name="id">The id of the endpoint.</param>
     /// <returns>False if there was no such endpoint.</returns>
     public bool RemoveEndpoint(string id)
     {

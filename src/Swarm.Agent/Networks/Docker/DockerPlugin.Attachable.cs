@@ -9,13 +9,10 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
     private IReadOnlyList<ContainerNetwork>? _attachable;
     private string _attachableIds = "";
 
-    /// <inheritdoc/>
     public event EventHandler? Changed;
 
-    /// <inheritdoc/>
     public string Driver => _phase is Phase.Listening ? _name : "";
 
-    /// <inheritdoc/>
     public IReadOnlyList<ContainerNetwork>? Networks => Volatile.Read(ref _attachable);
 
     /// <inheritdoc/>
@@ -31,7 +28,6 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<string> Disconnected
     {
         get
@@ -48,7 +44,6 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
     }
 
-    /// <inheritdoc/>
     public IReadOnlyDictionary<string, string> Attachments
     {
         get
@@ -69,7 +64,6 @@ internal sealed partial class DockerPlugin : IAttachableNetworks
         }
     }
 
-    /// <inheritdoc/>
     public async Task RemoveEndpointsAsync(IReadOnlyCollection<string> endpointIds, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(endpointIds);

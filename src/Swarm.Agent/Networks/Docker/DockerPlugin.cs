@@ -134,7 +134,6 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         UpdateAttachable();
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         // The server waits for requests in progress, and some of them wait for an address.

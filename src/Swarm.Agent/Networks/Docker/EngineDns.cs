@@ -28,8 +28,6 @@ internal static class EngineDns
     ];
 
     /// <summary>Creates the routes to DNS servers.</summary>
-    /// <param name="servers">The DNS servers.</param>
-    /// <param name="network">The network of the container.</param>
     /// <returns>The routes. Null if there are none.</returns>
     public static IReadOnlyList<StaticRoute>? CreateRoutes(IReadOnlyList<IPAddress> servers, NodeNetwork network)
     {

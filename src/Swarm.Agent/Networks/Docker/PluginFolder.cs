@@ -34,8 +34,6 @@ internal static class PluginFolder
     }
 
     /// <summary>Removes the description of a plugin. The engine has no networks that need the plugin.</summary>
-    /// <param name="folder">The folder for descriptions.</param>
-    /// <param name="name">The name of the plugin.</param>
     /// <exception cref="IOException">The file cannot be deleted.</exception>
     /// <exception cref="UnauthorizedAccessException">The user cannot delete the file.</exception>
     public static void RemoveDescription(string folder, string name)
@@ -104,7 +102,6 @@ internal static class PluginFolder
     }
 
     /// <summary>Gets whether a program accepts connections on a socket.</summary>
-    /// <param name="socket">The path of the socket.</param>
     public static bool HasListener(string socket)
     {
         if (!File.Exists(socket))

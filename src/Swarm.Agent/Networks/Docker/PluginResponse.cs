@@ -9,7 +9,6 @@ internal sealed record PluginResponse
     /// <summary>The response of methods that return nothing.</summary>
     public static PluginResponse Empty { get; } = new();
 
-    /// <summary>The interfaces of this plugin.</summary>
     public IReadOnlyList<string>? Implements { get; init; }
 
     public string? Scope { get; init; }

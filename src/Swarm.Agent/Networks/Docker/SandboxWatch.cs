@@ -37,8 +37,6 @@ internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
     }
 
     /// <summary>Calls a function as soon as the namespace exists. Does nothing if the container does not start within 30 s.</summary>
-    /// <param name="file">The file of the namespace.</param>
-    /// <param name="created">The function.</param>
     public void Wait(string file, Func<CancellationToken, Task> created)
     {
         lock (_lock)

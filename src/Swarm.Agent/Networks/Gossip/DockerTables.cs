@@ -112,7 +112,6 @@ internal static class DockerTables
         return [.. hosts.Values.Select(static h => new NetworkChange { Host = h }), .. tasks];
     }
 
-    /// <summary>Gets the id of an item of <see cref="ToItems"/>.</summary>
     public static string GetId(NetworkChange item) => item.Host?.Id ?? item.Task.Id;
 
     /// <summary>Gets whether an item was created by <see cref="ToItems"/>, and not by a manager.</summary>

@@ -143,7 +143,6 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         });
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _mailbox.InvokeAsync(() =>

@@ -105,7 +105,6 @@ internal sealed class GossipTransport : IAsyncDisposable
             Timeout.InfiniteTimeSpan);
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();

@@ -10,7 +10,6 @@ namespace Swarm.Networking.Agent.Host;
 /// The files of the node's networks. With them, tasks have their networks after a restart, also while no manager responds. Only the user of
 /// this program can read them, except the file for tasks. Not thread-safe.
 /// </summary>
-/// <param name="directory">The directory. <see cref="Create"/> creates it.</param>
 internal sealed class NodeFiles(string directory)
 {
     private const string Incomplete = ".new";
@@ -73,7 +72,6 @@ internal sealed class NodeFiles(string directory)
     /// <summary>Reads the content of the networks. Null if it was not saved.</summary>
     public NetworkChanges? LoadContent() => Load(ContentPath, NetworkChanges.Parser);
 
-    /// <summary>Saves the content of the networks.</summary>
     public void SaveContent(NetworkChanges content) => Write(ContentPath, content.ToByteArray(), OwnerOnly);
 
     /// <summary>Deletes the content of the networks.</summary>

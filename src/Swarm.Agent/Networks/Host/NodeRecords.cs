@@ -183,7 +183,6 @@ internal sealed class HostLinks : IDisposable
     /// <summary>Checks whether this machine has an address.</summary>
     public bool Has(IPAddress address) => _links.GetAddresses().Any(a => a.Address.Equals(address));
 
-    /// <summary>Gets the names of all links.</summary>
     public IReadOnlySet<string> GetNames() => _links.GetLinks().Select(static l => l.Name).ToHashSet(StringComparer.Ordinal);
 
     /// <summary>Gets the largest packet that the link with an address transports.</summary>

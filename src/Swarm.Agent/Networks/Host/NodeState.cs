@@ -16,8 +16,6 @@ namespace Swarm.Networking.Agent.Host;
 /// Everything that determines the desired state of the node's networks. Any thread can change it. <see cref="WaitAsync"/> waits for a
 /// change. Does no I/O. Thread-safe.
 /// </summary>
-/// <param name="options">The options of the node.</param>
-/// <param name="time">The clock for time limits.</param>
 internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -269,7 +267,6 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     /// <summary>Connects a container, or changes its namespace.</summary>
-    /// <returns>Whether the endpoint is new.</returns>
     public bool Add(ContainerEndpoint container)
     {
         lock (_gate)

@@ -9,7 +9,6 @@ namespace Swarm.Networking.Agent.Host;
 /// <param name="Search">The domains that are added to short names.</param>
 internal sealed record ResolverSettings(IReadOnlyList<IPEndPoint> Servers, IReadOnlyList<string> Search)
 {
-    /// <summary>The file with the settings of the machine.</summary>
     public const string MachineFile = "/etc/resolv.conf";
 
     private const int DnsPort = 53;

@@ -10,7 +10,6 @@ namespace Swarm.Networking.Agent.Host;
 /// The network namespaces of tasks. Their names contain the owner, and they exist until they are deleted, also while this program does not
 /// run. Thread-safe.
 /// </summary>
-/// <param name="owner">The owner of the namespaces.</param>
 internal sealed class TaskNamespaces(string owner)
 {
     private const string FirstFreePort = "/proc/sys/net/ipv4/ip_unprivileged_port_start";
@@ -18,7 +17,6 @@ internal sealed class TaskNamespaces(string owner)
     // The namespaces of networks have a colon after the owner.
     private string Prefix => owner + "-";
 
-    /// <summary>Gets the name of the namespace of a task.</summary>
     public string GetName(string taskId) => Prefix + taskId;
 
     /// <summary>Gets the file of the namespace of a task.</summary>

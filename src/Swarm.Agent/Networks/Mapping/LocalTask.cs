@@ -14,8 +14,6 @@ namespace Swarm.Networking.Agent.Mapping;
 internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<LocalTaskNetwork> Networks, IReadOnlyList<PortConfig> Ports)
 {
     /// <summary>Gets the networks of a task that need a namespace.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="namespaceName">The name of the namespace.</param>
     /// <returns>The task. Null if its processes run in the network of the node.</returns>
     public static LocalTask? Create(ApiTask task, string namespaceName)
     {
@@ -31,11 +29,8 @@ internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<Loca
     }
 
     /// <summary>Gets the name of the link to a network.</summary>
-    /// <param name="index">The position of the network in <see cref="Networks"/>.</param>
     public static string GetInterface(int index) => $"eth{index}";
 }
 
 /// <summary>The addresses of a task in one network.</summary>
-/// <param name="Id">The id of the network.</param>
-/// <param name="Addresses">The addresses.</param>
 internal sealed record LocalTaskNetwork(string Id, IReadOnlyList<IPAddress> Addresses);

@@ -38,10 +38,8 @@ internal sealed class NetworkContent
     /// <summary>The tasks, followed by the containers of Docker Engines.</summary>
     public IEnumerable<NetworkTask> AllTasks => Tasks.Concat(_engines.Tasks.Values);
 
-    /// <summary>Finds a network by its id.</summary>
     public NodeNetwork? FindNetwork(string id) => _current.Networks.GetValueOrDefault(id);
 
-    /// <summary>Finds a task by its id.</summary>
     public NetworkTask? FindTask(string id) => _current.Tasks.GetValueOrDefault(id);
 
     /// <summary>Adds a message of the stream.</summary>

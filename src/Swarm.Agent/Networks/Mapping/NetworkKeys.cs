@@ -13,7 +13,6 @@ internal static class NetworkKeys
     /// Docker Engines encrypt with the second oldest key. So each node already knows the key with which others encrypt, also while the
     /// managers replace the oldest key.
     /// </remarks>
-    /// <param name="keys">All keys.</param>
     /// <returns>The keys for traffic between tasks. The first key encrypts.</returns>
     public static IReadOnlyList<VxlanKey> Select(IEnumerable<EncryptionKey> keys)
     {

@@ -279,7 +279,6 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 /// Assigns each address of a network to one owner. While an address moves from an old task to a new task, both can exist for a moment. Then
 /// only the first owner gets the address. Not thread-safe.
 /// </summary>
-/// <param name="subnets">The ranges of the network.</param>
 internal sealed class AddressClaims(IReadOnlyList<IPNetwork> subnets)
 {
     private readonly Dictionary<IPAddress, string> _owners = [];
@@ -288,8 +287,6 @@ internal sealed class AddressClaims(IReadOnlyList<IPNetwork> subnets)
     private readonly Dictionary<uint, string> _endings = [];
 
     /// <summary>Assigns addresses to an owner.</summary>
-    /// <param name="owner">The owner.</param>
-    /// <param name="addresses">The requested addresses.</param>
     /// <returns>The addresses that belong to the owner now: at most one from each range, in the order of the ranges.</returns>
     public IReadOnlyList<IPAddress> Claim(string owner, IReadOnlyCollection<IPAddress> addresses)
     {

@@ -12,9 +12,6 @@ namespace Swarm.Agent.Requests;
 /// Copies the input and output between one program and its client. Reads the next chunk only after the other side has accepted the previous
 /// one, so nothing is buffered here. Runs only in the mailbox of the task.
 /// </summary>
-/// <param name="exec">The program.</param>
-/// <param name="call">The call to the manager.</param>
-/// <param name="mailbox">The mailbox of the task.</param>
 #pragma warning disable CA1001 // The token source has no timer, and a check of the client can still use it after the end.
 internal sealed class ExecSession(ITaskExec exec, AsyncDuplexStreamingCall<ServeExecRequest, ExecRequest> call, Mailbox mailbox)
 #pragma warning restore CA1001

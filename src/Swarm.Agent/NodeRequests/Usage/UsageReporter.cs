@@ -135,7 +135,6 @@ internal sealed class UsageRates
     private Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> _last = new(StringComparer.Ordinal);
 
     /// <summary>Processes the measurements of all running tasks.</summary>
-    /// <param name="measured">The values of each task, and the time of the measurement.</param>
     /// <returns>The use of each task that was measured before. A new task is missing until the next call.</returns>
     internal List<TaskUsage> Update(Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)> measured)
     {

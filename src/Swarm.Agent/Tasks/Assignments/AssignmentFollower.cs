@@ -25,7 +25,6 @@ internal sealed partial class AssignmentFollower(
     private const string NoCompleteSet = "the first message of the assignments is not a complete set";
 
     /// <summary>Reads the stream of assignments until it ends. Opens a new stream after each gap.</summary>
-    /// <param name="connection">The session.</param>
     /// <returns>Always false: when the stream ends, the session also ends.</returns>
     internal async Task<bool> FollowAsync(SessionConnection connection)
     {

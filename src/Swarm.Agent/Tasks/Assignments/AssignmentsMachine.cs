@@ -46,7 +46,6 @@ internal sealed class AssignmentsMachine
     }
 
     /// <summary>Gets the ids of all tasks in a complete message.</summary>
-    /// <param name="message">The message.</param>
     internal static IEnumerable<string> GetTaskIds(AssignmentsMessage message) =>
         from change in message.Changes
         where change is { Action: Action.Update, Assignment.ItemCase: Item.Task }
@@ -56,7 +55,6 @@ internal sealed class AssignmentsMachine
     internal void BeginStream() => _token = null;
 
     /// <summary>Processes one message.</summary>
-    /// <param name="message">The message.</param>
     /// <returns>The changes to apply. If a message is missing, the list contains only the gap.</returns>
     internal IReadOnlyList<AssignmentOutput> Step(AssignmentsMessage message)
     {

@@ -19,19 +19,15 @@ internal sealed class NodeDependencies(ITaskNetworks networks, Func<string, stri
     private ImmutableSortedDictionary<string, Config> _configs =
         ImmutableSortedDictionary.Create<string, Config>(StringComparer.Ordinal);
 
-    /// <inheritdoc/>
     public ITaskNetworks Networks => networks;
 
     /// <summary>Waits until the cluster volumes of a task are available. Can be called from any thread.</summary>
     public Func<Api.Objects.Task, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
 
-    /// <inheritdoc/>
     public Secret? GetSecret(string id) => Volatile.Read(ref _secrets).GetValueOrDefault(id);
 
-    /// <inheritdoc/>
     public Config? GetConfig(string id) => Volatile.Read(ref _configs).GetValueOrDefault(id);
 
-    /// <inheritdoc/>
     public string? GetVolumePath(string id) => getVolumePath(id);
 
     internal void Put(Secret secret) => Volatile.Write(ref _secrets, _secrets.SetItem(secret.Id, secret));

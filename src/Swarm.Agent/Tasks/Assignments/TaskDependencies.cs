@@ -14,16 +14,12 @@ namespace Swarm.Agent.Assignments;
 /// <param name="taskId">The task.</param>
 internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : ITaskDependencies
 {
-    /// <inheritdoc/>
     public ITaskNetworks Networks => node.Networks;
 
-    /// <inheritdoc/>
     public Secret? GetSecret(string id) => node.GetSecret($"{id}.{taskId}")?.WithId(id) ?? node.GetSecret(id);
 
-    /// <inheritdoc/>
     public Config? GetConfig(string id) => node.GetConfig(id);
 
-    /// <inheritdoc/>
     public string? GetVolumePath(string id) => node.GetVolumePath(id);
 
     /// <summary>Gets the ids under which the node can have the secrets and configs of a task. Empty if the task uses none.</summary>

@@ -34,7 +34,6 @@ internal sealed partial class StateWriter(ITaskStateStore store, Mailbox mailbox
     internal void Start(CancellationToken stopping) => _stopping = stopping;
 
     /// <summary>Writes the state of one task.</summary>
-    /// <param name="write">The write.</param>
     /// <returns>True if the write is durable. False if the agent stopped before that.</returns>
     internal Task<bool> WriteAsync(TaskStateWrite write)
     {

@@ -16,7 +16,6 @@ internal static class DataConverter
     /// <param name="secret">Its definition.</param>
     /// <param name="names">The names of the stack.</param>
     /// <param name="scope">Reads files and variables.</param>
-    /// <returns>The spec.</returns>
     /// <exception cref="SwarmException">The data is missing, or a value is not valid.</exception>
     public static SecretSpec ToSecret(string key, ComposeMap secret, StackNames names, ComposeScope scope)
     {
@@ -44,7 +43,6 @@ internal static class DataConverter
     /// <param name="config">Its definition.</param>
     /// <param name="names">The names of the stack.</param>
     /// <param name="scope">Reads files and variables.</param>
-    /// <returns>The spec.</returns>
     /// <exception cref="SwarmException">The data is missing, or a value is not valid.</exception>
     public static ConfigSpec ToConfig(string key, ComposeMap config, StackNames names, ComposeScope scope)
     {

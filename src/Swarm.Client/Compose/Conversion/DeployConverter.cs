@@ -31,8 +31,6 @@ internal static class DeployConverter
     }
 
     /// <summary>Gets a duration.</summary>
-    /// <param name="map">The mapping with the key.</param>
-    /// <param name="key">The key.</param>
     /// <returns>The duration. Null if there is none.</returns>
     public static Duration? GetTime(ComposeMap map, string key) =>
         map.Find(key) is ComposeScalar time ? Duration.FromTimeSpan(time.Parse(GoDuration.Parse)) : null;

@@ -64,7 +64,6 @@ internal static class NetworkConverter
     /// <param name="network">Its definition.</param>
     /// <param name="names">The names of the stack.</param>
     /// <param name="scope">Collects warnings.</param>
-    /// <returns>The spec.</returns>
     /// <exception cref="SwarmException">A value is not valid.</exception>
     public static NetworkSpec Convert(string key, ComposeMap network, StackNames names, ComposeScope scope)
     {

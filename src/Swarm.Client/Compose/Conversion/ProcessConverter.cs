@@ -23,7 +23,6 @@ internal static class ProcessConverter
 
     /// <summary>Gets whether the tasks of a service are processes.</summary>
     /// <param name="service">The long form of the service.</param>
-    /// <returns>True if the service has the key.</returns>
     public static bool IsProcess(ComposeMap service) => service.Map(Key) is not null;
 
     /// <summary>Converts a process.</summary>

@@ -12,7 +12,6 @@ internal static class StackConverter
     /// <param name="name">The name of the stack.</param>
     /// <param name="file">The file, in its long form.</param>
     /// <param name="scope">Reads the data of secrets and configs, and collects warnings.</param>
-    /// <returns>The stack.</returns>
     /// <exception cref="SwarmException">The name or a part of the file is not valid.</exception>
     public static Stack Convert(string name, ComposeMap file, ComposeScope scope)
     {

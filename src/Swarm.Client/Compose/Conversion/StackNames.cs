@@ -44,14 +44,12 @@ internal sealed class StackNames(string stack, ComposeMap file)
     public string GetName(ComposePosition at, string kind, string key) => GetName(key, Find(at, kind, key));
 
     /// <summary>Gets whether an object exists outside the stack.</summary>
-    /// <param name="definition">The definition of the object.</param>
     /// <returns>True if the stack only uses it.</returns>
     public static bool IsExternal(ComposeMap definition) => definition.Flag("external");
 
     /// <summary>Creates the name and the labels of an object of the stack.</summary>
     /// <param name="name">The name in the cluster.</param>
     /// <param name="labels">The labels in the file, or null.</param>
-    /// <returns>The annotations, with the label of the stack.</returns>
     public Annotations Annotate(string name, ComposeMap? labels)
     {
         var annotations = new Annotations { Name = name };

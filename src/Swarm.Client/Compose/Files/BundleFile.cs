@@ -39,13 +39,10 @@ internal static class BundleFile
     ];
 
     /// <summary>Gets whether a file is a bundle.</summary>
-    /// <param name="path">The path of the file.</param>
     /// <returns>True if its name ends with <c>.dab</c>.</returns>
     public static bool IsBundle(string path) => path.EndsWith(Extension, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Converts a bundle.</summary>
-    /// <param name="node">The bundle.</param>
-    /// <param name="scope">The surroundings of the file.</param>
     /// <returns>A Compose file with the same services. It contains no variables.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A key or a value is not valid.</exception>
     public static ComposeMap ToCompose(ComposeNode node, ComposeScope scope)

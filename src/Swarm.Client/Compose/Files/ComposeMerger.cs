@@ -24,7 +24,6 @@ internal static class ComposeMerger
     };
 
     /// <summary>Removes the values with the tag <c>!reset</c>. They have no effect if no earlier file has their keys.</summary>
-    /// <param name="node">The value.</param>
     /// <returns>The value without them.</returns>
     public static ComposeNode RemoveResets(ComposeNode node) => node switch
     {

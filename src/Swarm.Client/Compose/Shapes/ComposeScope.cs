@@ -48,7 +48,6 @@ internal sealed class ComposeScope
     public IReadOnlyList<StackWarning> Warnings => _warnings;
 
     /// <summary>Creates the surroundings of a file in another directory.</summary>
-    /// <param name="directory">The directory.</param>
     /// <returns>The surroundings, with the same variables and warnings.</returns>
     public ComposeScope In(string directory) => new(this, directory, _variables);
 
@@ -67,19 +66,16 @@ internal sealed class ComposeScope
     }
 
     /// <summary>Gets whether a file has the same content here and in other surroundings.</summary>
-    /// <param name="other">The other surroundings.</param>
     /// <returns>True if the directory and all variables are the same.</returns>
     public bool HasSameContent(ComposeScope other) => Directory == other.Directory
         && (ReferenceEquals(_variables, other._variables)
             || (_variables.Count == other._variables.Count && _variables.All(v => other.FindVariable(v.Key) == v.Value)));
 
     /// <summary>Gets a variable.</summary>
-    /// <param name="name">The name.</param>
     /// <returns>The value. Null if the variable is not set.</returns>
     public string? FindVariable(string name) => _variables.GetValueOrDefault(name);
 
     /// <summary>Replaces the variables in all texts of a value.</summary>
-    /// <param name="node">The value.</param>
     /// <returns>The value without variables.</returns>
     /// <exception cref="Swarm.Core.SwarmException">A text is not valid, or a required variable is missing.</exception>
     public ComposeNode Expand(ComposeNode node)
@@ -102,17 +98,14 @@ internal sealed class ComposeScope
     }
 
     /// <summary>Gets whether a value contains variables that stay as they are. Then its format is unknown.</summary>
-    /// <param name="node">The value.</param>
     /// <returns>True if the value must not be checked or changed.</returns>
     public bool Keeps(ComposeNode node) => node is ComposeScalar scalar && Keeps(scalar.Text);
 
     /// <summary>Gets whether a text contains variables that stay as they are.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>True if the text must not be checked or changed.</returns>
     public bool Keeps(string text) => _options.KeepVariables && text.Contains('$', StringComparison.Ordinal);
 
     /// <summary>Gets whether a value contains variables that stay as they are, also in a list or a mapping.</summary>
-    /// <param name="node">The value.</param>
     /// <returns>True if at least one text has such a variable.</returns>
     public bool KeepsAny(ComposeNode node) => node switch
     {
@@ -139,7 +132,6 @@ internal sealed class ComposeScope
     }
 
     /// <summary>Gets whether a path is absolute on Windows. The nodes can have another operating system than this machine.</summary>
-    /// <param name="path">The path.</param>
     /// <returns>True for a path with a drive, and for a named pipe.</returns>
     public static bool IsWindowsPath(string path) => path.StartsWith(@"\\", StringComparison.Ordinal)
         || (path.Length > 2 && char.IsAsciiLetter(path[0]) && path[1] == ':' && path[2] is '\\' or '/');
@@ -159,14 +151,10 @@ internal sealed class ComposeScope
     }
 
     /// <summary>Reads a file.</summary>
-    /// <param name="path">The path.</param>
-    /// <returns>The data.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
     public byte[] ReadData(string path) => TryReadData(path) ?? throw ComposeRules.Unreadable.Rejection(path, "it does not exist");
 
     /// <summary>Reads a text file.</summary>
-    /// <param name="path">The path.</param>
-    /// <returns>The text.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The file cannot be read.</exception>
     public string ReadText(string path) => ToText(ReadData(path));
 

@@ -25,7 +25,6 @@ internal static class EnvironmentFileShape
     /// <summary>Brings the key into its long form.</summary>
     /// <param name="node">The value of the key.</param>
     /// <param name="scope">The surroundings of the file.</param>
-    /// <returns>The list of files.</returns>
     public static ComposeList List(ComposeNode node, ComposeScope scope)
     {
         IReadOnlyList<ComposeNode> items = node is ComposeList list ? list.Items : [node];

@@ -39,7 +39,6 @@ internal static class Shapes
     public static readonly Shape Pairs = static (node, scope) => ReadPairs(node, scope, static at => new ComposeScalar(at, "", isQuoted: false));
 
     /// <summary>Creates the form of a text that has a format.</summary>
-    /// <typeparam name="T">The type of the value.</typeparam>
     /// <param name="parse">Parses the text. Its error describes the format.</param>
     /// <returns>The form.</returns>
     public static Shape Value<T>(Func<string, T> parse) => (node, scope) =>
@@ -54,7 +53,6 @@ internal static class Shapes
     };
 
     /// <summary>Creates the form of a text that must be one of several words.</summary>
-    /// <param name="words">The words.</param>
     /// <returns>The form.</returns>
     public static Shape OneOf(params string[] words) => Value(text => words.Contains(text)
         ? text : throw new SwarmException(
@@ -150,17 +148,11 @@ internal static class Shapes
     };
 
     /// <summary>Gets whether a key can have any value.</summary>
-    /// <param name="key">The key.</param>
-    /// <returns>True if it starts with <c>x-</c>.</returns>
     public static bool IsFree(string key) => key.StartsWith("x-", StringComparison.Ordinal);
 
-    /// <summary>Requires a mapping.</summary>
-    /// <param name="node">The value.</param>
-    /// <returns>The mapping.</returns>
     public static ComposeMap RequireMap(ComposeNode node) => node as ComposeMap ?? throw node.Expected("a mapping");
 
     /// <summary>Requires a text.</summary>
-    /// <param name="node">The value.</param>
     /// <returns>The text.</returns>
     public static ComposeScalar RequireScalar(ComposeNode node) =>
         node is ComposeScalar { IsNull: false } scalar ? scalar : throw node.Expected("a text");

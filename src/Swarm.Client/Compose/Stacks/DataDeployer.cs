@@ -11,7 +11,6 @@ namespace Swarm.Compose;
 /// Changes the secrets and configs of a stack. The data of an object never changes, so new data becomes a new version. The services of the
 /// stack then use this version.
 /// </summary>
-/// <param name="client">The client of the cluster.</param>
 internal sealed class DataDeployer(SwarmClient client)
 {
     // Earlier specs of services, which a rollback restores, use earlier versions. Managers keep as many specs.

@@ -10,8 +10,6 @@ namespace Swarm.Compose;
 internal static class NetworkDifference
 {
     /// <summary>Compares the network of a file with the network of the cluster.</summary>
-    /// <param name="desired">The spec of the file.</param>
-    /// <param name="stored">The spec that the cluster has.</param>
     /// <returns>The keys of the file whose values differ. Empty if nothing differs.</returns>
     public static IEnumerable<string> Find(NetworkSpec desired, NetworkSpec stored)
     {

@@ -48,7 +48,6 @@ internal sealed class StackDeployer(SwarmClient client, Stack stack, StackDeploy
         return new StackDeployment(_changes, handles, images.Warnings, remaining);
     }
 
-    /// <inheritdoc/>
     public void Report(StackChange value)
     {
         _changes.Add(value);

@@ -8,7 +8,6 @@ using Swarm.Specs;
 namespace Swarm.Compose;
 
 /// <summary>Adds digests and credentials to the images of a stack. Not thread-safe.</summary>
-/// <param name="options">The options of the deployment.</param>
 internal sealed class StackImages(StackDeployOptions options)
 {
     private readonly Dictionary<string, ResolvedImage?> _resolved = new(StringComparer.Ordinal);

@@ -98,7 +98,6 @@ internal static class VariableFile
     }
 
     /// <summary>Gets whether a value has quotes at both ends.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>True if the user probably does not want the quotes.</returns>
     public static bool IsQuoted(string value) => value.Length >= 2 && value[0] is '"' or '\'' && value[^1] == value[0];
 

@@ -22,7 +22,6 @@ internal sealed class VariableTemplate(ComposePosition at, Func<string, string?>
     private const int MaxQuote = 80;
 
     /// <summary>Replaces all variables.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>The text with the values.</returns>
     /// <exception cref="SwarmException">The text is not valid, or a required variable has no value.</exception>
     public string Expand(string text) => Expand(text, 0);

@@ -16,29 +16,23 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     /// <summary>Gets the keys and values.</summary>
     public IReadOnlyList<ComposeEntry> Entries => entries;
 
-    /// <inheritdoc/>
     public override int Depth => entries.Count == 0 ? 0 : 1 + entries.Max(static e => e.Value.Depth);
 
-    /// <inheritdoc/>
     public override string Kind => "a mapping";
 
     /// <summary>Finds a value.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The value. Null if there is no such key, or if it has no value.</returns>
     public ComposeNode? Find(string key) => FindAny(key) is { IsNull: false } value ? value : null;
 
     /// <summary>Finds a value, also if it is empty. An empty value with the tag <c>!reset</c> removes the value of an earlier file.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The value. Null if there is no such key.</returns>
     public ComposeNode? FindAny(string key) => entries.FirstOrDefault(e => e.Key == key)?.Value;
 
     /// <summary>Gets a text.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The text. Empty if there is none.</returns>
     public string Text(string key) => (Find(key) as ComposeScalar)?.Text ?? "";
 
     /// <summary>Gets a truth value.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>False if there is none.</returns>
     public bool Flag(string key) => Parse(key, ComposeText.ParseFlag, false);
 
@@ -57,25 +51,20 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
         Find(key) is ComposeScalar scalar ? scalar.Parse(parse) : otherwise;
 
     /// <summary>Gets a mapping.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The mapping. Null if there is none.</returns>
     public ComposeMap? Map(string key) => Find(key) as ComposeMap;
 
     /// <summary>Gets the values of a list.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The values. Empty if there is no list.</returns>
     public IReadOnlyList<ComposeNode> List(string key) => (Find(key) as ComposeList)?.Items ?? [];
 
     /// <summary>Gets the texts of a list.</summary>
-    /// <param name="key">The key.</param>
     /// <returns>The texts. Empty if there is no list.</returns>
     public IEnumerable<string> Texts(string key) => List(key).OfType<ComposeScalar>().Select(static s => s.Text);
 
-    /// <inheritdoc/>
     public override ComposeNode With(MergeMode mode) => new ComposeMap(At, entries, mode);
 
     /// <summary>Creates a copy with other entries.</summary>
-    /// <param name="changed">The entries.</param>
     /// <returns>The copy.</returns>
     public ComposeMap With(IReadOnlyList<ComposeEntry> changed) => new(At, changed, Merge);
 
@@ -92,7 +81,6 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     }
 
     /// <summary>Creates a copy without some keys.</summary>
-    /// <param name="keys">The keys.</param>
     /// <returns>The copy.</returns>
     public ComposeMap Without(params string[] keys) => With([.. entries.Where(e => !keys.Contains(e.Key))]);
 
@@ -119,7 +107,4 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
 }
 
 /// <summary>A key of a mapping, and its value. Immutable.</summary>
-/// <param name="Key">The key.</param>
-/// <param name="At">The place of the key.</param>
-/// <param name="Value">The value.</param>
 internal sealed record ComposeEntry(string Key, ComposePosition At, ComposeNode Value);

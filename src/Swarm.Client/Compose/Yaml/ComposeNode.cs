@@ -39,7 +39,6 @@ internal abstract class ComposeNode(ComposePosition at, int size, MergeMode merg
     public SwarmException Reject(string problem) => ComposeRules.Value.Rejection(At, problem);
 
     /// <summary>Creates the error for a value of another kind.</summary>
-    /// <param name="expected">The expected kind, with its article.</param>
     /// <returns>The error. The caller must throw it.</returns>
     public SwarmException Expected(string expected) => ComposeRules.Kind.Rejection(At, expected, Kind);
 }
@@ -54,13 +53,10 @@ internal sealed class ComposeList(ComposePosition at, IReadOnlyList<ComposeNode>
     /// <summary>Gets the values.</summary>
     public IReadOnlyList<ComposeNode> Items => items;
 
-    /// <inheritdoc/>
     public override int Depth => items.Count == 0 ? 0 : 1 + items.Max(static i => i.Depth);
 
-    /// <inheritdoc/>
     public override string Kind => "a list";
 
-    /// <inheritdoc/>
     public override ComposeNode With(MergeMode mode) => new ComposeList(At, items, mode);
 }
 
@@ -72,19 +68,15 @@ internal sealed class ComposeList(ComposePosition at, IReadOnlyList<ComposeNode>
 internal sealed class ComposeScalar(ComposePosition at, string text, bool isQuoted = true, MergeMode merge = MergeMode.Combine)
     : ComposeNode(at, 1, merge)
 {
-    /// <summary>Gets the text.</summary>
     public string Text => text;
 
     /// <summary>Gets whether the value is a text, also if it looks like a number.</summary>
     public bool IsQuoted => isQuoted;
 
-    /// <inheritdoc/>
     public override bool IsNull => !isQuoted && text is "" or "~" or "null" or "Null" or "NULL";
 
-    /// <inheritdoc/>
     public override string Kind => IsNull ? "empty" : "a text";
 
-    /// <inheritdoc/>
     public override ComposeNode With(MergeMode mode) => new ComposeScalar(At, text, isQuoted, mode);
 
     /// <summary>Parses the text.</summary>
@@ -112,8 +104,6 @@ internal sealed class ComposeScalar(ComposePosition at, string text, bool isQuot
 internal readonly record struct ComposePosition(string File, int Line, string Path)
 {
     /// <summary>Gets the place of a value below this place.</summary>
-    /// <param name="key">The key of the value.</param>
-    /// <param name="line">The line of the key.</param>
     /// <returns>The place.</returns>
     public ComposePosition At(string key, int line) => new(File, line, Path.Length == 0 ? key : $"{Path}.{key}");
 

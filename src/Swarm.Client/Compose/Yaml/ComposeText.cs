@@ -17,7 +17,6 @@ internal static class ComposeText
     private const int MaxDigits = 15;
 
     /// <summary>Parses a truth value, with all words of YAML 1.1.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>The value.</returns>
     public static bool ParseFlag(string text) => text.ToLowerInvariant() switch
     {
@@ -27,14 +26,11 @@ internal static class ComposeText
     };
 
     /// <summary>Parses a number that is not negative.</summary>
-    /// <param name="text">The text.</param>
-    /// <returns>The number.</returns>
     public static ulong ParseNumber(string text) =>
         ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out ulong number)
             ? number : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a whole number such as 3");
 
     /// <summary>Parses a number that can be negative.</summary>
-    /// <param name="text">The text.</param>
     /// <returns>The number.</returns>
     public static long ParseSigned(string text) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out long number)

@@ -8,7 +8,6 @@ namespace Swarm.Compose;
 internal static class YamlWriter
 {
     /// <summary>Writes a document.</summary>
-    /// <param name="root">The value.</param>
     /// <returns>The text, with <c>\n</c> at the end of each line.</returns>
     public static string Write(ComposeNode root)
     {

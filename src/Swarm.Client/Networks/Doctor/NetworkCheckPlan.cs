@@ -22,8 +22,6 @@ internal static class NetworkCheckPlan
     private const int UnusedPort = 9;
 
     /// <summary>Selects the networks to check.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="options">The options.</param>
     /// <returns>The networks, without the network for published ports. Each check includes that network.</returns>
     /// <exception cref="SwarmException">NotFound: no overlay network has one of the names.</exception>
     public static IReadOnlyList<Network> SelectNetworks(NetworkSnapshot state, NetworkDoctorOptions options)
@@ -44,13 +42,9 @@ internal static class NetworkCheckPlan
     }
 
     /// <summary>Gets whether the nodes have something to check: a task needs at least one network.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="networks">The selected networks.</param>
     public static bool HasNetworks(NetworkSnapshot state, IReadOnlyList<Network> networks) => networks.Count > 0 || state.Ingress is not null;
 
     /// <summary>Creates the checks for each node.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="networks">The selected networks.</param>
     /// <returns>The checks: the node itself, names and ports of services, then addresses.</returns>
     public static IReadOnlyList<NetworkCheck> CreateChecks(NetworkSnapshot state, IReadOnlyList<Network> networks)
     {
@@ -76,10 +70,6 @@ internal static class NetworkCheckPlan
     }
 
     /// <summary>Creates the service that runs the checks: one task on each node that can check its networks.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="networks">The selected networks.</param>
-    /// <param name="checks">The checks.</param>
-    /// <returns>The spec.</returns>
     public static ServiceSpec CreateService(
         NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NetworkCheck> checks)
     {
@@ -93,8 +83,6 @@ internal static class NetworkCheckPlan
     }
 
     /// <summary>Gets the published TCP ports of all services with a running task, for each node on which they must be open.</summary>
-    /// <param name="state">The state of the cluster.</param>
-    /// <returns>The ports.</returns>
     public static IReadOnlyList<PublishedPortTarget> GetPorts(NetworkSnapshot state)
     {
         var targets = new List<PublishedPortTarget>();
@@ -152,7 +140,6 @@ internal static class NetworkCheckPlan
     public static IReadOnlySet<string> IdsOf(NetworkSnapshot state, IReadOnlyList<Network> networks) =>
         networks.Select(static n => n.Id).Append(state.Ingress?.Id ?? "").ToHashSet(StringComparer.Ordinal);
 
-    /// <summary>Gets the name of a service.</summary>
     public static string NameOf(Service service) => service.Spec?.Annotations?.Name ?? "";
 
     private static bool IsLocal(Service service, PortConfig port) => PublishOptions.Get(service.Spec?.Annotations, port).IsLocal;

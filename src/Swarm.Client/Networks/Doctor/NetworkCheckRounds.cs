@@ -94,6 +94,5 @@ internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<N
     public bool CannotEncrypt =>
         Of(NetworkCheckKind.Node).Any(static r => r.Error.Contains("encrypted networks need", StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>Gets the results of one kind of check.</summary>
     public IEnumerable<NetworkCheckResult> Of(NetworkCheckKind kind) => Results.Where(r => r.Check.Kind == kind);
 }

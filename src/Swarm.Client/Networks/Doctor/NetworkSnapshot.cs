@@ -71,11 +71,9 @@ internal sealed record NetworkSnapshot(
     /// <summary>Creates the same state without a network.</summary>
     public NetworkSnapshot Without(Network network) => this with { Networks = [.. Networks.Where(n => n.Id != network.Id)] };
 
-    /// <summary>Gets the running tasks of a service.</summary>
     public IEnumerable<ApiTask> RunningTasksOf(Service service) => RunningTasks.Where(t => t.ServiceId == service.Id);
 
     /// <summary>Gets the addresses that must respond in some networks: those of running tasks, and those of working nodes.</summary>
-    /// <param name="networks">The ids of the networks.</param>
     /// <returns>The owners by address, ordered by the text of the address.</returns>
     public SortedDictionary<string, AddressOwner> GetAddresses(IReadOnlySet<string> networks)
     {
@@ -109,8 +107,6 @@ internal sealed record NetworkSnapshot(
     }
 
     /// <summary>Gets the addresses that the name of a service must have in a network.</summary>
-    /// <param name="service">The service.</param>
-    /// <param name="network">The id of the network.</param>
     /// <returns>The virtual addresses, or the addresses of all its tasks if it has no virtual address.</returns>
     public IReadOnlyList<IPAddress> GetAddressesOf(Service service, string network)
     {

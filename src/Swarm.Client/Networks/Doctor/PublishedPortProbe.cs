@@ -13,9 +13,6 @@ internal static class PublishedPortProbe
     private static readonly TimeSpan ResponseTime = TimeSpan.FromSeconds(2);
 
     /// <summary>Connects to each port.</summary>
-    /// <param name="targets">The ports.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The results, in the same order.</returns>
     public static async Task<IReadOnlyList<PublishedPortResult>> TestAsync(
         IReadOnlyList<PublishedPortTarget> targets, TimeProvider time, CancellationToken cancellationToken)

@@ -39,9 +39,6 @@ internal static class GenericWork
     }
 
     /// <summary>Sets a variable in a list of NAME=VALUE. Replaces an existing variable with the same name.</summary>
-    /// <param name="variables">The list.</param>
-    /// <param name="name">The name of the variable.</param>
-    /// <param name="value">The value.</param>
     public static void SetVariable(IList<string> variables, string name, string value)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);

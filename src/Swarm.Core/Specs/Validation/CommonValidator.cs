@@ -28,7 +28,6 @@ internal static class CommonValidator
     }
 
     /// <summary>Rejects an invalid name of a service or network.</summary>
-    /// <param name="annotations">The annotations of the spec.</param>
     public static void ServiceName(Annotations? annotations)
     {
         string name = annotations?.Name ?? "";
@@ -38,7 +37,6 @@ internal static class CommonValidator
     }
 
     /// <summary>Rejects an invalid name of a secret or config.</summary>
-    /// <param name="annotations">The annotations of the spec.</param>
     public static void SecretName(Annotations? annotations)
     {
         string name = annotations?.Name ?? "";
@@ -47,7 +45,6 @@ internal static class CommonValidator
     }
 
     /// <summary>Rejects a driver without a name.</summary>
-    /// <param name="driver">The driver, or null.</param>
     public static void Driver(Driver? driver) => SpecRules.DriverName.Require(driver is null || driver.Name.Length > 0);
 
     /// <summary>Rejects an invalid duration.</summary>
@@ -69,7 +66,6 @@ internal static class CommonValidator
     }
 
     /// <summary>Rejects a number that is not a value of its enum.</summary>
-    /// <typeparam name="T">The enumeration.</typeparam>
     /// <param name="value">The value.</param>
     /// <param name="what">The name of the value, for the error message.</param>
     public static void Known<T>(T value, string what)

@@ -12,7 +12,6 @@ internal static class GenericRuntimeValidator
     private const int MinKindLength = 3;
 
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="spec">The spec.</param>
     public static void Validate(GenericRuntimeSpec spec)
     {
         string kind = spec.Kind.ToLowerInvariant();

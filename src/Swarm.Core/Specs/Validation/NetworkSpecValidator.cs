@@ -19,7 +19,6 @@ internal static class NetworkSpecValidator
     private static readonly string[] _drivers = [NetworkObjects.Overlay, NetworkObjects.Bridge, "ipvlan", "macvlan"];
 
     /// <summary>Rejects a spec that violates a rule.</summary>
-    /// <param name="spec">The spec.</param>
     public static void Validate(NetworkSpec? spec)
     {
         SpecRules.SpecPresent.Require(spec is not null, "network");

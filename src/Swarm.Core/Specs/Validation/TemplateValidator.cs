@@ -67,9 +67,6 @@ internal static class TemplateValidator
     /// <summary>
     /// Rejects a service if one of its variables, secrets or configs is a template that needs values that the service does not have.
     /// </summary>
-    /// <param name="spec">The spec.</param>
-    /// <param name="secrets">The secrets of the service, by id.</param>
-    /// <param name="configs">The configs of the service, by id.</param>
     public static void Data(ServiceSpec spec, IReadOnlyDictionary<string, Secret> secrets, IReadOnlyDictionary<string, Config> configs)
     {
         Variables(spec, PayloadTemplate.ForVariables(Sample(spec), node: null, id => secrets[id], id => configs[id]));

@@ -53,8 +53,6 @@ internal static class TaskSpecMapping
     };
 
     /// <summary>Converts the task spec of a service from a client.</summary>
-    /// <param name="sent">The spec.</param>
-    /// <param name="stored">The current spec, for an update.</param>
     /// <exception cref="EngineApiException">The spec is not valid.</exception>
     public static TaskSpec ToStored(DockerTaskSpec sent, TaskSpec? stored)
     {

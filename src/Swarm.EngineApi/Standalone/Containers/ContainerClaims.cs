@@ -50,7 +50,6 @@ internal static class ContainerClaims
     }
 
     /// <summary>Reads the claims of a container.</summary>
-    /// <param name="labels">The labels of the container.</param>
     /// <returns>The claims. Users can change labels, so values of another form are ignored.</returns>
     public static IEnumerable<GenericResource> Read(SortedDictionary<string, string> labels)
     {

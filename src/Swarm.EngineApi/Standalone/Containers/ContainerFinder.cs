@@ -90,6 +90,5 @@ internal sealed record FoundContainer(string Address, EngineDetails Engine, bool
 /// <param name="name">The name. Empty if the engine selects it.</param>
 internal sealed class NameReservation(StandaloneCluster cluster, string name) : IDisposable
 {
-    /// <inheritdoc/>
     public void Dispose() => cluster.Change(state => state.ReleaseName(name));
 }

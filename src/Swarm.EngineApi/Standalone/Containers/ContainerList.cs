@@ -41,8 +41,6 @@ internal static class ContainerList
     }
 
     /// <summary>Gets whether a list contains the container of an engine that is gone.</summary>
-    /// <param name="container">The container.</param>
-    /// <param name="filters">The filters of the request.</param>
     public static bool Matches(FoundContainer container, Filters filters) =>
         filters.Count == Supported.Count(filters.Has)
         && filters.MatchesPrefix("id", container.Container.Id)

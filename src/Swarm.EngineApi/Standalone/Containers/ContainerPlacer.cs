@@ -22,9 +22,6 @@ internal sealed class ContainerPlacer
     private readonly SeededRandom _random;
 
     /// <summary>Creates a placer without engines.</summary>
-    /// <param name="options">The placement plugins.</param>
-    /// <param name="strategy">The strategy.</param>
-    /// <param name="seed">The seed for the strategy <see cref="PlacementStrategy.Random"/>.</param>
     public ContainerPlacer(PlacementOptions options, PlacementStrategy strategy, ulong seed)
     {
         PlacementOptions own = options.WithPlugins([]);
@@ -34,7 +31,6 @@ internal sealed class ContainerPlacer
 
     private NodeSet Nodes => _placer.Nodes;
 
-    /// <summary>Adds or updates an engine.</summary>
     public void SetEngine(EngineDetails engine, bool isReady) => Nodes.AddOrUpdateNode(new Node
     {
         Id = engine.Id,
@@ -52,7 +48,6 @@ internal sealed class ContainerPlacer
         },
     });
 
-    /// <summary>Removes an engine.</summary>
     public void RemoveEngine(string engineId) => Nodes.RemoveNode(engineId);
 
     /// <summary>Adds or updates a container. A container that has ended needs no resources.</summary>

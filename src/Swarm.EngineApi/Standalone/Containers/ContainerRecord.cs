@@ -9,7 +9,6 @@ namespace Swarm.EngineApi.Standalone.Containers;
 /// <summary>A container of the cluster, as its engine described it last. Immutable.</summary>
 internal sealed record ContainerRecord
 {
-    /// <summary>Gets the id.</summary>
     public required string Id { get; init; }
 
     /// <summary>Gets the name, without the engine.</summary>
@@ -18,7 +17,6 @@ internal sealed record ContainerRecord
     /// <summary>Gets the image as the user wrote it.</summary>
     public required string Image { get; init; }
 
-    /// <summary>Gets the id of the image.</summary>
     public required string ImageId { get; init; }
 
     /// <summary>Gets the program and its arguments.</summary>
@@ -30,7 +28,6 @@ internal sealed record ContainerRecord
     /// <summary>Gets the state, for example <c>running</c>.</summary>
     public required string State { get; init; }
 
-    /// <summary>Gets the labels.</summary>
     public required IReadOnlyDictionary<string, string> Labels { get; init; }
 
     /// <summary>Gets the description of the container for the scheduler.</summary>

@@ -60,7 +60,6 @@ internal sealed partial class PlacementExpression
     /// <param name="values">All values of the key, for example the labels of all containers on an engine.</param>
     public bool Matches(IEnumerable<string> values) => values.Any(_pattern.IsMatch) == IsEqual;
 
-    /// <inheritdoc/>
     public override string ToString() => Text;
 
     [GeneratedRegex(

@@ -9,8 +9,6 @@ using Swarm.EngineApi.Json;
 namespace Swarm.EngineApi.Standalone.Engines;
 
 /// <summary>Sends requests of the cluster itself to one engine. Thread-safe.</summary>
-/// <param name="link">The connections to the engine.</param>
-/// <param name="time">The clock for time limits.</param>
 internal sealed class EngineClient(EngineLink link, TimeProvider time)
 {
     private const string CredentialsHeader = "X-Registry-Auth";

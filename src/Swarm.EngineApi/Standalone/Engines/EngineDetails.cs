@@ -17,7 +17,6 @@ internal sealed record EngineDetails
     /// <summary>Gets the host name. It is the first part of the names of containers.</summary>
     public required string Name { get; init; }
 
-    /// <summary>Gets the version of the engine.</summary>
     public required string Version { get; init; }
 
     /// <summary>Gets the IP address of the engine. Empty for an engine that is connected with a unix socket.</summary>

@@ -17,7 +17,6 @@ internal sealed class EngineMachine(TimeSpan checkInterval, TimeSpan retryDelay)
     private bool _isConnected;
     private bool _hasResponded = true;
 
-    /// <summary>Gets the state of the engine.</summary>
     public EngineState State { get; private set; }
 
     /// <summary>Gets the last problem of the engine. Empty if it has none.</summary>

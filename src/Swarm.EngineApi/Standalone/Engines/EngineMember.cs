@@ -71,7 +71,6 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    /// <summary>Starts to follow the engine.</summary>
     public void Start() => _loop = FollowAsync(_stop.Token);
 
     /// <summary>Waits until the state of the engine meets a condition.</summary>
@@ -166,7 +165,6 @@ internal sealed class EngineMember : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();

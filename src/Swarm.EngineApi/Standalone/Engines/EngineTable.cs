@@ -20,7 +20,6 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <summary>Gets the known engines, ordered by name.</summary>
     public IEnumerable<KnownEngine> Engines => _engines.Values.OrderBy(static e => e.Details.Name, StringComparer.Ordinal);
 
-    /// <summary>Gets the containers of all engines.</summary>
     public IEnumerable<FoundContainer> Containers => Engines.SelectMany(
         static engine => engine.Containers.Values.Select(container => Create(engine, container)));
 
@@ -94,7 +93,6 @@ internal sealed class EngineTable(ContainerPlacer placer)
         }
     }
 
-    /// <summary>Removes a container.</summary>
     public void RemoveContainer(string engineId, string containerId)
     {
         if (_engines.TryGetValue(engineId, out KnownEngine? engine) && engine.Containers.Remove(containerId))

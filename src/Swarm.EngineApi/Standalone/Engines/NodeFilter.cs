@@ -16,7 +16,6 @@ internal static class NodeFilter
     private const string Key = "node";
 
     /// <summary>Splits the query of a list request.</summary>
-    /// <param name="query">The query of the client.</param>
     /// <returns>
     /// The names or ids of the engines, the query for them, and only the filters in it as a JSON text. No names mean all engines.
     /// </returns>

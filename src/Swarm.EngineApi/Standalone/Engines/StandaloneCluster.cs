@@ -68,10 +68,8 @@ internal sealed class StandaloneCluster : IHostedService, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async Task StopAsync(CancellationToken cancellationToken) => await DisposeAsync();
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         if (!Interlocked.Exchange(ref _isDisposed, true))

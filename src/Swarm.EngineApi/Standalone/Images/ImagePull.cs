@@ -105,7 +105,6 @@ internal static class ImagePull
 /// <summary>
 /// Summarizes the progress of one engine that pulls an image, so that the client shows one line for each engine. Not thread-safe.
 /// </summary>
-/// <param name="engine">The engine.</param>
 internal sealed class PullProgress(EngineDetails engine)
 {
     private readonly Dictionary<string, (long Current, long Total)> _layers = new(StringComparer.Ordinal);
@@ -115,7 +114,6 @@ internal sealed class PullProgress(EngineDetails engine)
     public string Error { get; private set; } = "";
 
     /// <summary>Reads a line of the engine.</summary>
-    /// <param name="line">The line.</param>
     /// <returns>The line for the client. Null if nothing changed that the client must show.</returns>
     public JsonObject? Read(JsonNode? line)
     {

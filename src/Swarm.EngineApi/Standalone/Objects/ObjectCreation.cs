@@ -53,7 +53,6 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void Dispose() => _one.Dispose();
 
     // Uses the same rules as for a container. Networks and volumes need no resources.

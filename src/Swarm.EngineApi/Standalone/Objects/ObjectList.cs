@@ -12,7 +12,6 @@ internal static class ObjectList
     /// Merges lists. If several engines have an object with the same name, the names start with the engine: <c>node-1/bridge</c>. Objects
     /// that all engines share are listed once.
     /// </summary>
-    /// <param name="lists">The responses of the engines.</param>
     public static JsonArray Merge(IEnumerable<(EngineDetails Engine, IEnumerable<JsonNode?> Items)> lists)
     {
         var shared = new HashSet<string>(StringComparer.Ordinal);

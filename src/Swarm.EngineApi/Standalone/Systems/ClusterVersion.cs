@@ -10,7 +10,6 @@ namespace Swarm.EngineApi.Standalone.Systems;
 internal static class ClusterVersion
 {
     /// <summary>Creates the response to <c>GET /version</c>.</summary>
-    /// <param name="engines">The states of all engines.</param>
     public static JsonObject Create(IEnumerable<EngineStatus> engines)
     {
         EngineDetails[] known = [.. engines.Select(static e => e.Details).OfType<EngineDetails>()];

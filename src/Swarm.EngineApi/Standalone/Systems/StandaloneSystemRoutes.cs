@@ -181,7 +181,6 @@ internal static class ClusterInfo
 internal static class ClusterUsage
 {
     /// <summary>Merges objects. Numbers are added, and lists are joined. Other fields have the value of the first engine.</summary>
-    /// <param name="results">The responses of the engines.</param>
     public static JsonObject Merge(IEnumerable<(EngineDetails Engine, JsonNode Result)> results)
     {
         JsonObject? all = null;

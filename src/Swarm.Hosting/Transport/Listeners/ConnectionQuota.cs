@@ -105,7 +105,6 @@ internal sealed class ConnectionLimiter(int max)
     }
 
     /// <summary>Removes a connection, if it is still present.</summary>
-    /// <param name="connection">The id of the connection.</param>
     public void Remove(long connection)
     {
         if (_connections.Remove(connection, out (ulong Source, LinkedListNode<long> Node) found))

@@ -31,7 +31,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     private static readonly TimeSpan MaxValidity = TimeSpan.FromDays(3650);
 
     private readonly StoreWriter _writer;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly TimeProvider _time;
     private readonly ManagerStatusList _managers;
     private readonly StateReader _state;
@@ -49,7 +49,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     /// <param name="external">Connects to external authorities, if the cluster has any. Default: this is not possible.</param>
     public ClientsService(
         StoreWriter writer,
-        ICertificateIssuer issuer,
+        CertificateIssuer issuer,
         TimeProvider time,
         ManagerStatusList managers,
         Func<CancellationToken, Task<StoreView>>? read = null,
@@ -69,7 +69,6 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         _external = new ExternalSigner(external, issuer);
     }
 
-    /// <inheritdoc/>
     public override async Task<CreateClientResponse> Create(CreateClientRequest request, ServerCallContext context)
     {
         TimeSpan validity = CheckRequest(request);
@@ -110,13 +109,11 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         };
     }
 
-    /// <inheritdoc/>
     public override async Task<ListClientsResponse> List(ListClientsRequest request, ServerCallContext context)
     {
         return new ListClientsResponse { Clients = { ClientRecords.GetAll(await _state.ReadAsync(context)) } };
     }
 
-    /// <inheritdoc/>
     public override async Task<RevokeClientResponse> Revoke(RevokeClientRequest request, ServerCallContext context)
     {
         if (request.Client.Length == 0)

@@ -24,19 +24,14 @@ internal static class FormerRoots
     private const string Name = Kind + ".certificates";
 
     /// <summary>Checks whether a node can need cross certificates.</summary>
-    /// <param name="state">The cluster state.</param>
-    /// <returns>True if the resource exists.</returns>
     public static bool Exist(IStoreReader state) => state.GetByName<Resource>(Name) is not null;
 
     /// <summary>Reads the cross certificates.</summary>
-    /// <param name="state">The cluster state.</param>
     /// <returns>The certificates in PEM, the newest first. Empty if all nodes trust the current root.</returns>
     public static ByteString Read(IStoreReader state) =>
         ManagedKinds.ReadPayload<BytesValue>(state.GetByName<Resource>(Name))?.Value ?? ByteString.Empty;
 
     /// <summary>Adds the cross certificate of the newest root.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="crossCertificate">The certificate in PEM.</param>
     public static void Add(IStoreTransaction tx, ByteString crossCertificate)
     {
         var all = ByteString.CopyFrom([.. PemCertificates.Normalize(crossCertificate).Span, .. Read(tx).Span]);
@@ -54,7 +49,6 @@ internal static class FormerRoots
     }
 
     /// <summary>Removes all cross certificates. Does nothing if there are none.</summary>
-    /// <param name="tx">The transaction.</param>
     public static void Remove(IStoreTransaction tx)
     {
         if (tx.GetByName<Resource>(Name) is { } stored)

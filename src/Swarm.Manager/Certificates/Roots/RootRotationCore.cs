@@ -15,9 +15,7 @@ namespace Swarm.Manager;
 /// delay this only for a short time. Everything is derived from the cluster state, so the next leader can continue after any write. Not
 /// thread-safe.
 /// </summary>
-/// <param name="options">The options of the certificate service.</param>
-/// <param name="issuer">Reads the new root certificate.</param>
-internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer issuer) : IReactorCore
+internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issuer) : IReactorCore
 {
     /// <summary>The maximum number of nodes that are asked at the same time, as in SwarmKit.</summary>
     public const int MaxRequests = 30;
@@ -45,19 +43,15 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
     private bool _isLeader;
     private bool _isWriting;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Cluster, ObjectKind.Node];
 
-    /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _isWriting ? null : _due;
 
     /// <summary>The reason why the new root certificate cannot be used. Empty if there is no such problem.</summary>
     public string Problem { get; private set; } = "";
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
-    /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -66,7 +60,6 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
         Check(now);
     }
 
-    /// <inheritdoc/>
     public void StopLeading()
     {
         (_isLeader, _isWriting, _due, _authority) = (false, false, null, null);
@@ -77,7 +70,6 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
         _repeat.Clear();
     }
 
-    /// <inheritdoc/>
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
         _view = view;
@@ -102,7 +94,6 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
         Check(now);
     }
 
-    /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
         if (_due <= now)
@@ -112,8 +103,6 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
     }
 
     /// <summary>Processes the managers that can be reached. The change always waits for them, because other managers call them.</summary>
-    /// <param name="nodeIds">The nodes of these managers.</param>
-    /// <param name="now">The current time.</param>
     public void OnManagers(IEnumerable<string> nodeIds, DateTimeOffset now)
     {
         _managers.Clear();
@@ -293,7 +282,6 @@ internal sealed class RootRotationCore(CaOptions options, ICertificateIssuer iss
 internal abstract record RootRotationOutput : ReactorOutput
 {
     /// <summary>Request new certificates from nodes.</summary>
-    /// <param name="NodeIds">The ids of the nodes.</param>
     public sealed record Request(IReadOnlyList<string> NodeIds) : RootRotationOutput;
 
     /// <summary>Replace the root certificate of the cluster with the new one, and the join tokens.</summary>

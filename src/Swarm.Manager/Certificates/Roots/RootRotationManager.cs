@@ -11,7 +11,7 @@ namespace Swarm.Manager;
 internal sealed class RootRotationManager : IStartable
 {
     private readonly RootRotationCore _core;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly ManagerStatusList _managers;
     private readonly ILogger _logger;
     private readonly Reactor _reactor;
@@ -25,7 +25,7 @@ internal sealed class RootRotationManager : IStartable
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="logger">Receives errors.</param>
     public RootRotationManager(
-        StoreWriter writer, CaOptions options, ICertificateIssuer issuer, ManagerStatusList managers, Mailbox mailbox, ILogger logger)
+        StoreWriter writer, CaOptions options, CertificateIssuer issuer, ManagerStatusList managers, Mailbox mailbox, ILogger logger)
     {
         (_issuer, _managers, _logger) = (issuer, managers, logger);
         _core = new RootRotationCore(options, issuer);
@@ -40,7 +40,6 @@ internal sealed class RootRotationManager : IStartable
         OnManagersChanged(null, EventArgs.Empty);
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         _managers.Changed -= OnManagersChanged;

@@ -15,8 +15,6 @@ namespace Swarm.Manager;
 internal static class RootRotationWrites
 {
     /// <summary>Requests new certificates from nodes. Nodes that already renew their certificate do not change.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="nodeIds">The ids of the nodes.</param>
     public static void Request(IStoreTransaction tx, IEnumerable<string> nodeIds)
     {
         foreach (string id in nodeIds)

@@ -12,7 +12,6 @@ internal sealed class ManagerDisk : IDisposable
     internal ManagerDisk(RaftDisk log, LogIdentity identity, RaftInitialState initial, ManagerKeys keys, MembersFile file, RaftMemberTable members) =>
         (Log, Identity, Initial, Keys, _file, Members) = (log, identity, initial, keys, file, members);
 
-    /// <summary>The log on disk.</summary>
     public RaftDisk Log { get; }
 
     /// <summary>The cluster id and the Raft id that the log belongs to.</summary>

@@ -7,6 +7,5 @@ internal interface ILeaderResolver
     /// <summary>Raised after <see cref="Current"/> changed. Runs on any thread. Handlers must return immediately.</summary>
     event EventHandler? Changed;
 
-    /// <summary>The current leader.</summary>
     LeaderState Current { get; }
 }

@@ -99,7 +99,6 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     /// Usage. Other services do not change, because each manager executes them itself, for example Health, Raft, Watch and Peer. Use the
     /// result for the remote API and for the control socket.
     /// </summary>
-    /// <param name="services">The services.</param>
     /// <returns>The services, in the same order.</returns>
     public IReadOnlyList<ServerServiceDefinition> WrapAll(IEnumerable<ServerServiceDefinition> services)
     {
@@ -108,7 +107,6 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     }
 
     /// <summary>Adds forwarding to any service.</summary>
-    /// <param name="service">The service.</param>
     /// <returns>The service. All its calls run on the leader.</returns>
     public ServerServiceDefinition Wrap(ServerServiceDefinition service)
     {
@@ -319,7 +317,6 @@ internal sealed class LeaderRoute : IAsyncDisposable
         (StreamsEnd, CallsEnd) = (_streams.Token, _calls.Token);
     }
 
-    /// <summary>The leader of this route.</summary>
     public LeaderState State { get; }
 
     public bool IsLocal => _connection is null;

@@ -32,10 +32,8 @@ internal sealed class RaftLeaderResolver : ILeaderResolver
         writer.LeadershipChanged += (_, _) => Raise();
     }
 
-    /// <inheritdoc/>
     public event EventHandler? Changed;
 
-    /// <inheritdoc/>
     public LeaderState Current
     {
         get

@@ -15,7 +15,6 @@ internal sealed class PeerService(string version, IReadOnlyList<string> features
     /// <summary>Gets the id of this manager's node. Default: empty, which means that the service does not report it.</summary>
     internal string NodeId { get; init; } = "";
 
-    /// <inheritdoc/>
     public override Task<CapabilitiesResponse> Capabilities(CapabilitiesRequest request, ServerCallContext context)
     {
         var response = new CapabilitiesResponse { Version = version, NodeId = NodeId };

@@ -54,7 +54,6 @@ internal sealed class UnlockKeyWatch : IAsyncDisposable
         _running = _mailbox.RunAsync(FollowAsync);
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         if (_running is { } running)

@@ -14,7 +14,6 @@ internal interface IManagerMembership
     /// </summary>
     /// <param name="nodeId">The node id in the caller's certificate.</param>
     /// <param name="address">The address of the manager's remote API, as HOST:PORT.</param>
-    /// <returns>The member.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.NotLeader"/>: call the leader instead.
     /// <see cref="SwarmErrorCode.FailedPrecondition"/>: the desired role of the node is not manager, or the manager does not respond at the
     /// address. <see cref="SwarmErrorCode.DeadlineExceeded"/>: the manager did not respond at the address in time. It can be busy, so call

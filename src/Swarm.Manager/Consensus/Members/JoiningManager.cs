@@ -88,7 +88,6 @@ internal sealed class JoiningManager : IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _transport.DisposeAsync();
 
     // Our managers send the exact error code. A manager that stops during the call responds with Unavailable, but the leader may have added

@@ -70,7 +70,6 @@ internal sealed class ManagerMembership : IManagerMembership
     /// <summary>Called after a new manager replaced a member that can never return. The text is the id of the new manager's node.</summary>
     internal Action<RaftMember, string> Replaced { get; init; } = static (_, _) => { };
 
-    /// <inheritdoc/>
     public Task<RaftMember> AddAsync(string nodeId, string address) => RunExclusiveAsync(async () =>
     {
         CheckIsManager(nodeId);
@@ -93,10 +92,8 @@ internal sealed class ManagerMembership : IManagerMembership
             : await StoreAsync(ConfChangeType.UpdateNode, known.RaftId, nodeId, address, await _probe.IsNativeAsync(nodeId, address));
     });
 
-    /// <inheritdoc/>
     public Task RemoveAsync(ulong id, bool force = false) => RunExclusiveAsync(() => RemoveMemberAsync(id, force));
 
-    /// <inheritdoc/>
     public Task<bool> TransferLeadershipAsync() => RunExclusiveAsync(async () => await TransferLeadershipAsync(await _node.GetStatusAsync()));
 
     private void CheckIsManager(string nodeId)
@@ -194,7 +191,6 @@ internal sealed class ManagerMembership : IManagerMembership
     }
 
     /// <summary>Lets a new manager vote, if it is running and has received the log.</summary>
-    /// <param name="nodeId">The node of the manager.</param>
     /// <returns>True if the manager can vote now, or is no longer a member. False if it is not ready yet.</returns>
     internal Task<bool> TryAddVoteAsync(string nodeId) => RunExclusiveAsync(async () =>
     {

@@ -44,7 +44,6 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     /// <summary>Starts to check whether the managers reach each other.</summary>
     public void Start() => _timer = mailbox.Time.CreateTimer(_ => mailbox.Post(Check), null, CheckInterval, CheckInterval);
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         _timer?.Dispose();

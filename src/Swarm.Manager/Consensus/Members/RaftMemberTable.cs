@@ -83,7 +83,6 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <inheritdoc/>
     public RaftPeer? Find(ulong id)
     {
         lock (_gate)
@@ -151,11 +150,9 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>Finds the member of a node.</summary>
-    /// <param name="nodeId">The id of the node.</param>
     /// <returns>The member. Null if the node is not a member.</returns>
     public RaftMember? FindByNode(string nodeId) => All.FirstOrDefault(member => member.NodeId == nodeId);
 
-    /// <inheritdoc/>
     public bool IsRemoved(ulong id)
     {
         lock (_gate)
@@ -164,7 +161,6 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         }
     }
 
-    /// <inheritdoc/>
     public void SetKind(ulong id, RaftPeerKind kind)
     {
         lock (_gate)
@@ -180,7 +176,6 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
         Changed?.Invoke(this, EventArgs.Empty);
     }
 
-    /// <inheritdoc/>
     public void ReportRemoved(ulong by, bool withNode)
     {
         lock (_gate)
@@ -262,7 +257,6 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     }
 
     /// <summary>Returns whether another member has reported that this member was removed.</summary>
-    /// <param name="id">The Raft id of the other member.</param>
     internal bool HasReportedRemoval(ulong id)
     {
         lock (_gate)

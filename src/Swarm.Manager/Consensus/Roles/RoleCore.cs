@@ -29,12 +29,10 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
     private IStoreReader? _view;
     private bool _isLeader;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
 
     public DateTimeOffset? NextTimer => _timers.Next;
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
     public void StartLeading(IStoreReader view, DateTimeOffset now)
@@ -83,7 +81,6 @@ internal sealed class RoleCore(TimeSpan retryDelay) : IReactorCore
     }
 
     /// <summary>Sets the nodes that are no longer members, although nobody demoted them. Call it before the first leadership term.</summary>
-    /// <param name="nodeIds">The nodes.</param>
     public void SetLostManagers(IEnumerable<string> nodeIds) => _lost.UnionWith(nodeIds);
 
     /// <summary>Processes the current members of the Raft group.</summary>

@@ -44,7 +44,6 @@ internal sealed class RoleManager : IAsyncDisposable
         OnMembersChanged(null, EventArgs.Empty);
     }
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync()
     {
         _members.Changed -= OnMembersChanged;

@@ -41,7 +41,6 @@ internal sealed record GrpcPeerConnection(RaftTransport Transport, RaftPeer Peer
 }
 
 /// <summary>Checks the health of one member, and reports it to the local member. Runs in the mailbox of the transport.</summary>
-/// <param name="peer">The connection to the member.</param>
 internal sealed class PeerHealth(GrpcPeerConnection peer)
 {
     private Task<bool?>? _request;

@@ -5,12 +5,10 @@ namespace Swarm.Raft.Grpc;
 internal interface IRaftPeerResolver
 {
     /// <summary>Finds a current member, or a member that was removed recently.</summary>
-    /// <param name="id">The id of the member.</param>
     /// <returns>The member; null if there is none with this id.</returns>
     RaftPeer? Find(ulong id);
 
     /// <summary>Returns whether a member was removed from the group. Its id is never used again.</summary>
-    /// <param name="id">The id of the member.</param>
     /// <returns>True if the member was removed.</returns>
     bool IsRemoved(ulong id);
 

@@ -18,7 +18,6 @@ namespace Swarm.Raft.Grpc;
 internal sealed class RaftReceiver(IRaftPeerResolver peers, RaftTransport transport, Func<RaftNode?> node)
 {
     /// <summary>Creates the definitions of both services, for a server.</summary>
-    /// <returns>New definitions.</returns>
     public IReadOnlyList<ServerServiceDefinition> Bind() =>
     [
         ServerServiceDefinition.CreateBuilder()

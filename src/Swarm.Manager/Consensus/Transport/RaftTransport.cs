@@ -68,7 +68,6 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         _node = node;
     }
 
-    /// <inheritdoc/>
     public void Send(ReadOnlySpan<RaftMessage> messages)
     {
         foreach (ref readonly RaftMessage message in messages)
@@ -81,7 +80,6 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public void SendSnapshot(RaftMessage message, Func<Stream?> open)
     {
         if (Link(message.To) is { } link)
@@ -95,7 +93,6 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
     }
 
     /// <summary>Asks a member whether its Raft service is healthy.</summary>
-    /// <param name="id">The id of the member.</param>
     /// <returns>False if the service is not healthy, if there is no response in time, or if the member is unknown.</returns>
     public Task<bool> IsHealthyAsync(ulong id) => Link(id) is { } link
         ? Mailbox.RunAsync(async () => await link.IsHealthyAsync() == true) : Task.FromResult(false);
@@ -122,7 +119,6 @@ internal sealed class RaftTransport : IRaftTransport, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         GrpcPeerLink[] links;

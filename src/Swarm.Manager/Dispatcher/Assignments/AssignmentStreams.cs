@@ -75,7 +75,6 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
     }
 
-    /// <summary>Closes all streams.</summary>
     public void CloseAll(SwarmException error)
     {
         foreach (string nodeId in _byNode.Keys.ToList())
@@ -229,10 +228,8 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
 /// <summary>An open assignments stream of one node.</summary>
 internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets? secrets)
 {
-    /// <summary>The number of the stream.</summary>
     public long Number => number;
 
-    /// <summary>The id of the node.</summary>
     public string NodeId => nodeId;
 
     /// <summary>The assignments that the node has received.</summary>

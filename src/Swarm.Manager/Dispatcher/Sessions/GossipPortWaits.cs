@@ -77,7 +77,6 @@ internal sealed class GossipPortWaits(TimeSpan delay)
         return ended ?? (IReadOnlyList<string>)[];
     }
 
-    /// <summary>Removes a node.</summary>
     public void Remove(string nodeId)
     {
         _notStored.Remove(nodeId);

@@ -61,7 +61,6 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     /// <param name="sessionId">The session to continue. Empty for a new session.</param>
     /// <param name="now">The current time.</param>
     /// <param name="isNew">True if the session is new.</param>
-    /// <returns>The session.</returns>
     /// <exception cref="SwarmException">The node registered too many sessions in a short time. Nothing changes.</exception>
     public NodeSession Open(long stream, string nodeId, string sessionId, DateTimeOffset now, out bool isNew)
     {
@@ -276,7 +275,6 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 /// <summary>The session of one node. A node keeps this object during a leadership term, also while it has no session.</summary>
 internal sealed class NodeSession(string nodeId)
 {
-    /// <summary>The id of the node.</summary>
     public string NodeId => nodeId;
 
     /// <summary>The id of the session. Empty if the node has none.</summary>

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 namespace Swarm.Orchestration.Allocation;
 
 /// <summary>A network, its addresses, and the tasks and nodes that use it. Not thread-safe.</summary>
-/// <param name="id">The id of the network.</param>
 internal sealed class AllocatedNetwork(string id)
 {
     // The number of tasks on each node. Tasks without a node have an empty id.

@@ -18,11 +18,9 @@ internal sealed class DefaultNetworks : IController
 {
     private bool _mustCheck = true;
 
-    /// <inheritdoc/>
     public string Name => "default-networks";
 
     /// <summary>Gets whether the cluster created a network itself, or would create it again after a restore.</summary>
-    /// <param name="network">The network.</param>
     /// <returns>True for an ingress network, and for the networks <c>bridge</c> and <c>host</c>.</returns>
     public static bool IsDefault(Network network)
     {
@@ -30,17 +28,14 @@ internal sealed class DefaultNetworks : IController
         return network.IsIngress() || IsPredefined(network);
     }
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
         // Reconcile checks the stored networks.
     }
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head) =>
         _mustCheck |= change is { Action: ChangeAction.Create, New: Cluster };
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         if (_mustCheck

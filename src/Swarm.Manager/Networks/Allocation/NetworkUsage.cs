@@ -14,8 +14,6 @@ internal static class NetworkUsage
 {
     /// <summary>Counts the addresses of a network that are in use.</summary>
     /// <remarks>This method reads all tasks, services and nodes. Use it for single requests of users, and not in controllers.</remarks>
-    /// <param name="state">The state of the cluster.</param>
-    /// <param name="networkId">The id of the network.</param>
     /// <returns>
     /// The ranges, IPv4 first. Empty if the network does not exist, if it is not allocated, or if it exists on each node separately.
     /// </returns>

@@ -29,7 +29,6 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
     /// <summary>The number of numbers from <see cref="Total"/> that objects have.</summary>
     public UInt128 Used { get; private set; }
 
-    /// <summary>The number of free numbers.</summary>
     public UInt128 Free => Total - Used;
 
     /// <summary>Excludes a number forever, for example the address of a gateway. Call it before an object has the number.</summary>
@@ -153,8 +152,6 @@ internal sealed class NumberPool(int bits, UInt128 first, UInt128 last)
 }
 
 /// <summary>A stored object that has addresses, ports or other numbers.</summary>
-/// <param name="Kind">The kind of the object.</param>
-/// <param name="Id">The id of the object.</param>
 internal readonly record struct NumberOwner(ObjectKind Kind, string Id)
 {
     /// <summary>Names the object in messages.</summary>

@@ -36,7 +36,6 @@ internal sealed class PortIndex(WaitingList waiting)
     public static string PortKey(PortConfig port) =>
         string.Create(CultureInfo.InvariantCulture, $"{port.PublishedPort}/{AnyKey(port.Protocol)}");
 
-    /// <summary>Gets the ports of a protocol.</summary>
     public NumberPool Get(Protocol protocol)
     {
         if (!_pools.TryGetValue(protocol, out NumberPool? pool))

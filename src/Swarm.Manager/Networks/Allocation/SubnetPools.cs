@@ -100,7 +100,6 @@ internal sealed class SubnetPools
     /// Gets the next free range of the pools after the last range, so that the range of a removed network is used again as late as
     /// possible.
     /// </summary>
-    /// <param name="length">The prefix length.</param>
     /// <returns>The range. Null if the pools have no free range of this length.</returns>
     public AddressRange? Next(int length) =>
         (_lastGiven is { } given ? Find(length, given.Last + UInt128.One) : null) ?? Find(length, UInt128.Zero);

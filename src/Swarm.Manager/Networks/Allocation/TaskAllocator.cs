@@ -71,10 +71,8 @@ internal sealed class TaskAllocator : IController
         _canHelp = key => _networks.CanHelp(key, _nodeCount);
     }
 
-    /// <inheritdoc/>
     public string Name => "allocator";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
         Cluster? cluster = context.Head.GetByName<Cluster>(SwarmDefaults.ClusterName);
@@ -128,7 +126,6 @@ internal sealed class TaskAllocator : IController
         }
     }
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         switch (change.Subject)
@@ -160,7 +157,6 @@ internal sealed class TaskAllocator : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (_stopping.TryTakeDue(context.Now, out string? id))
@@ -188,7 +184,6 @@ internal sealed class TaskAllocator : IController
     }
 
     /// <summary>Gets whether a task needs networks before it can run on a node.</summary>
-    /// <param name="task">The task.</param>
     /// <returns>True if the task uses networks, or publishes ports through the ingress network.</returns>
     public static bool NeedsNetworks(ApiTask task)
     {

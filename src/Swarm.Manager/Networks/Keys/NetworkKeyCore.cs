@@ -19,16 +19,12 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
     private bool _isLeader;
     private bool _isWriting;
 
-    /// <inheritdoc/>
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Cluster];
 
-    /// <inheritdoc/>
     public DateTimeOffset? NextTimer => _isWriting ? null : _due;
 
-    /// <inheritdoc/>
     public ReactorOutputs Outputs { get; } = new();
 
-    /// <inheritdoc/>
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
@@ -36,17 +32,14 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
         SetCluster(view, now);
     }
 
-    /// <inheritdoc/>
     public void StopLeading()
     {
         (_isLeader, _isWriting, _due) = (false, false, null);
         Outputs.Clear();
     }
 
-    /// <inheritdoc/>
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now) => SetCluster(view, now);
 
-    /// <inheritdoc/>
     public void OnTimer(DateTimeOffset now)
     {
         if (_due <= now && _cluster is not null && !_isWriting)
@@ -98,8 +91,6 @@ internal sealed class NetworkKeyCore(TimeSpan interval, TimeSpan retryDelay) : I
 internal sealed record NetworkKeyChange(string ClusterId, ulong Clock, bool ReplacesOldest) : ReactorOutput
 {
     /// <summary>Writes the keys.</summary>
-    /// <param name="tx">The transaction.</param>
-    /// <param name="secrets">The secrets of new keys.</param>
     public void Apply(IStoreTransaction tx, IReadOnlyList<ByteString> secrets)
     {
         if (tx.Get<Cluster>(ClusterId) is { } cluster && cluster.EncryptionKeyLamportClock == Clock)

@@ -19,7 +19,7 @@ internal sealed class NetworkKeyManager : IStartable
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
     private readonly NetworkKeyCore _core = new(RotationInterval, RetryDelay);
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly Reactor _reactor;
 
     /// <summary>Creates the key manager. Call <see cref="Start"/> to start it.</summary>
@@ -27,7 +27,7 @@ internal sealed class NetworkKeyManager : IStartable
     /// <param name="issuer">Creates the secrets of the keys.</param>
     /// <param name="mailbox">Runs the work.</param>
     /// <param name="logger">Receives errors.</param>
-    public NetworkKeyManager(StoreWriter writer, ICertificateIssuer issuer, Mailbox mailbox, ILogger logger)
+    public NetworkKeyManager(StoreWriter writer, CertificateIssuer issuer, Mailbox mailbox, ILogger logger)
     {
         _issuer = issuer;
         _reactor = new Reactor(writer, mailbox, _core, logger, change => Write((NetworkKeyChange)change));
@@ -36,7 +36,6 @@ internal sealed class NetworkKeyManager : IStartable
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
-    /// <inheritdoc/>
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
 
     private void Write(NetworkKeyChange change)

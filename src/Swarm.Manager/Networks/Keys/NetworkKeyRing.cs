@@ -19,14 +19,12 @@ internal static class NetworkKeyRing
     private static readonly string[] _subsystems = [NetworkKeySubsystems.Gossip, NetworkKeySubsystems.Ipsec];
 
     /// <summary>Gets whether a cluster has all keys.</summary>
-    /// <param name="cluster">The cluster.</param>
     /// <returns>True if no key is missing.</returns>
     public static bool IsComplete(Cluster cluster) =>
         Array.TrueForAll(_subsystems, s => cluster.NetworkBootstrapKeys.Count(k => k.Subsystem == s) == KeysPerSubsystem);
 
     /// <summary>Creates the secrets for one change of the keys. A transaction can run twice, so it must not create them itself.</summary>
     /// <param name="create">Creates 16 random bytes: the length of a key, and also of the secret of a join token.</param>
-    /// <returns>The secrets.</returns>
     public static IReadOnlyList<ByteString> CreateSecrets(Func<byte[]> create) =>
     [
         .. Enumerable.Range(0, (_subsystems.Length * KeysPerSubsystem) + 1).Select(_ => ByteString.CopyFrom(create())),

@@ -9,9 +9,6 @@ namespace Swarm.Manager;
 /// Copies the messages between the client that started a program and the node that runs it. Each side reads the next message only after the
 /// other side has accepted the previous one, so nothing is buffered here. Runs only in the mailbox of the service.
 /// </summary>
-/// <param name="start">The program.</param>
-/// <param name="requests">The requests of the client.</param>
-/// <param name="responses">The responses for the client.</param>
 #pragma warning disable CA1001 // The token source has no timer, and a read can still use its token after the end.
 internal sealed class ExecRelay(ExecStart start, IAsyncStreamReader<ExecRequest> requests, IServerStreamWriter<ExecResponse> responses)
 #pragma warning restore CA1001
@@ -67,7 +64,6 @@ internal sealed class ExecRelay(ExecStart start, IAsyncStreamReader<ExecRequest>
     }
 
     /// <summary>Ends the call of the client with an error.</summary>
-    /// <param name="reason">The error.</param>
     public void Fail(SwarmException reason)
     {
         _failure = reason;
@@ -117,7 +113,5 @@ internal sealed class ExecRelay(ExecStart start, IAsyncStreamReader<ExecRequest>
     }
 
     /// <summary>The streams of the node that runs the program.</summary>
-    /// <param name="Requests">The messages from the node.</param>
-    /// <param name="Responses">The messages for the node.</param>
     public sealed record NodeSide(IAsyncStreamReader<ServeExecRequest> Requests, IServerStreamWriter<ExecRequest> Responses);
 }

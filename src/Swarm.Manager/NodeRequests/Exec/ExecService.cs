@@ -8,7 +8,6 @@ namespace Swarm.Manager;
 /// <param name="requests">Connects the clients with the nodes.</param>
 internal sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
 {
-    /// <inheritdoc/>
     public override Task Start(
         IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context) =>
         requests.ExecAsync(requestStream, responseStream, context);

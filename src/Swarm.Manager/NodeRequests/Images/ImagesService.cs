@@ -8,16 +8,13 @@ namespace Swarm.Manager;
 /// <param name="requests">Connects the clients with the nodes.</param>
 internal sealed class ImagesService(NodeRequestsService requests) : Images.ImagesBase
 {
-    /// <inheritdoc/>
     public override Task Load(
         IAsyncStreamReader<LoadImagesRequest> requestStream, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
         requests.LoadImagesAsync(requestStream, responseStream, context);
 
-    /// <inheritdoc/>
     public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
         requests.ListImagesAsync(request, responseStream, context.CancellationToken);
 
-    /// <inheritdoc/>
     public override Task Remove(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
         requests.RemoveImageAsync(request, responseStream, context);
 }

@@ -10,7 +10,6 @@ namespace Swarm.Manager;
 /// One request for the images of one node. It holds only a few messages, so the sender waits for a slow node. Runs only in the mailbox of the
 /// service.
 /// </summary>
-/// <param name="nodeId">The id of the node.</param>
 #pragma warning disable CA1001 // The token source has no timer, and a read can still use its token after the end.
 internal sealed class NodeImagesCall(string nodeId)
 #pragma warning restore CA1001
@@ -103,7 +102,6 @@ internal sealed class NodeImagesCall(string nodeId)
     }
 
     /// <summary>Ends the request with an error. Does nothing after its end.</summary>
-    /// <param name="reason">The error.</param>
     public void Fail(SwarmException reason) => End(new NodeImagesResult { NodeId = nodeId, Error = reason.Message });
 
     /// <summary>Stops the node if it still works on the request.</summary>

@@ -25,8 +25,6 @@ internal sealed partial class NodeRequestsCore
     }
 
     /// <summary>Sends a request for images to a node. The node then connects with <see cref="ConnectExec"/>.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The id of the request. Call <see cref="EndExec"/> when the request ends.</returns>
     /// <exception cref="SwarmException">The node cannot execute the request now.</exception>
     public string StartImages(Node node, DateTimeOffset now)

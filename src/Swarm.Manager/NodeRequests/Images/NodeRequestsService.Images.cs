@@ -17,7 +17,6 @@ internal sealed partial class NodeRequestsService
     private readonly Dictionary<string, NodeImagesCall> _images = new(StringComparer.Ordinal);
     private int _imageRequests;
 
-    /// <inheritdoc/>
     public override Task ServeImages(
         IAsyncStreamReader<ServeImagesRequest> requestStream, IServerStreamWriter<NodeImagesRequest> responseStream, ServerCallContext context)
     {

@@ -8,7 +8,6 @@ namespace Swarm.Manager;
 /// <param name="requests">Receives the measurements from the nodes.</param>
 internal sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
 {
-    /// <inheritdoc/>
     public override Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context) =>
         requests.ReadUsageAsync(request, responseStream, context.CancellationToken);
 }

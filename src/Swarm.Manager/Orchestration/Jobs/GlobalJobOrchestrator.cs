@@ -18,7 +18,6 @@ namespace Swarm.Orchestration;
 /// <param name="options">The options. Null means the defaults.</param>
 internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
-    /// <inheritdoc/>
     public override string Name => "global-job";
 
     private protected override TaskState Goal => TaskState.Complete;

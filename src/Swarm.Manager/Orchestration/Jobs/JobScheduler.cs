@@ -25,13 +25,10 @@ internal sealed class JobScheduler : IController
     // The jobs with a planned run that waits for the end of the previous run.
     private readonly HashSet<string> _waiting = new(StringComparer.Ordinal);
 
-    /// <inheritdoc/>
     public string Name => "job-schedule";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Service>(Enqueue);
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.Subject is Service service)
@@ -44,7 +41,6 @@ internal sealed class JobScheduler : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (_due.TryTakeDue(context.Now, out string? due))

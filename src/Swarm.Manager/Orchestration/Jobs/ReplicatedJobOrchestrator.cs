@@ -19,7 +19,6 @@ namespace Swarm.Orchestration;
 /// <param name="options">The options. Null means the defaults.</param>
 internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)
 {
-    /// <inheritdoc/>
     public override string Name => "replicated-job";
 
     private protected override TaskState Goal => TaskState.Complete;

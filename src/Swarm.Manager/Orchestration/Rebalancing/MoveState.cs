@@ -15,11 +15,6 @@ namespace Swarm.Orchestration.Rebalancing;
 /// <param name="MustCancel">Whether the new task must be removed, because it has not started.</param>
 internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due = null, string Reason = "", bool MustCancel = false)
 {
-    /// <summary>Gets the state of a move.</summary>
-    /// <param name="move">The move.</param>
-    /// <param name="head">The current state.</param>
-    /// <param name="now">The current time.</param>
-    /// <param name="startTimeout">The time that the new task has to run.</param>
     public static MoveState Of(TaskMoveInProgress move, IStoreReader head, DateTimeOffset now, TimeSpan startTimeout)
     {
         ApiTask? after = head.Get<ApiTask>(move.NewTaskId);

@@ -31,13 +31,10 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     private DateTimeOffset _lastProgress;
     private bool _hasTimer;
 
-    /// <inheritdoc/>
     public string Name => "rebalancing";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => Load(context.Head.GetByName<Resource>(RebalanceRequests.StatusName));
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.Subject is Resource { Kind: RebalanceRequests.Kind, Annotations.Name: RebalanceRequests.StatusName })
@@ -46,7 +43,6 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (_active is { } status)

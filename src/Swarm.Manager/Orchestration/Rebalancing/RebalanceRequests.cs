@@ -26,7 +26,6 @@ internal static class RebalanceRequests
     internal const string StatusName = Kind + ".status";
 
     /// <summary>Gets the progress of the last request.</summary>
-    /// <param name="state">The state of the cluster.</param>
     /// <returns>The progress. Its state is NONE if there was no request. The caller can modify it.</returns>
     public static RebalanceStatus Read(IStoreReader state)
     {

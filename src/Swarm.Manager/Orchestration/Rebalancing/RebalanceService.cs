@@ -42,7 +42,6 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
         _read = read ?? (_ => Task.FromResult(_writer.Committed));
     }
 
-    /// <inheritdoc/>
     public override async Task<RebalancePlan> GetPlan(GetRebalancePlanRequest request, ServerCallContext context)
     {
         int maxMoves = request.MaxMoves == 0 ? DefaultMaxMoves : (int)Math.Min(request.MaxMoves, RebalanceRequests.MaxMoves);
@@ -50,18 +49,15 @@ internal sealed class RebalanceService : Api.Ext.Rebalancing.RebalancingBase
         return RebalancePlans.Create(state, request.ServiceIds, maxMoves, _time.GetUtcNow(), _placement);
     }
 
-    /// <inheritdoc/>
     public override Task<RebalanceStatus> Start(StartRebalanceRequest request, ServerCallContext context)
     {
         int maxParallel = (int)Math.Clamp(request.MaxParallel, 1u, MaxParallel);
         return WriteAsync("StartRebalance", context, tx => RebalanceRequests.Start(tx, request.Moves, maxParallel));
     }
 
-    /// <inheritdoc/>
     public override async Task<RebalanceStatus> GetStatus(GetRebalanceStatusRequest request, ServerCallContext context) =>
         RebalanceRequests.Read(await _read(context.CancellationToken));
 
-    /// <inheritdoc/>
     public override Task<RebalanceStatus> Stop(StopRebalanceRequest request, ServerCallContext context) =>
         WriteAsync("StopRebalance", context, static tx => RebalanceRequests.Stop(tx, "requested by a user"));
 

@@ -20,13 +20,10 @@ internal sealed class NodeRemoval : IController
 
     private readonly WorkQueue<string> _work = new();
 
-    /// <inheritdoc/>
     public string Name => "node-removal";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change is { Action: ChangeAction.Remove, Old: Node node })
@@ -42,7 +39,6 @@ internal sealed class NodeRemoval : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context) => !_work.TryProcessAll(context, TryOrphan);
 
     private static bool TryOrphan(IControllerContext context, string id) =>

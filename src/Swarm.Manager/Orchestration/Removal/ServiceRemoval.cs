@@ -15,13 +15,10 @@ internal sealed class ServiceRemoval : IController
     private readonly WorkQueue<string> _services = new();
     private readonly Queue<string> _tasks = new();
 
-    /// <inheritdoc/>
     public string Name => "service-removal";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change is { Action: ChangeAction.Remove, Old: Service service })
@@ -34,7 +31,6 @@ internal sealed class ServiceRemoval : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (true)

@@ -30,17 +30,14 @@ internal sealed class TaskReaper : IController
         _options.Validate();
     }
 
-    /// <inheritdoc/>
     public string Name => "reaper";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
         _limit = LimitOf(context.Head);
         context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
     }
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.New is ApiTask task)
@@ -65,7 +62,6 @@ internal sealed class TaskReaper : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         while (_deletable.TryPeek(out string? id))

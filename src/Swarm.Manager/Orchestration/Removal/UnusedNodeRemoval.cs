@@ -25,13 +25,10 @@ internal sealed class UnusedNodeRemoval : IController
 
     private readonly WorkQueue<string> _work = new();
 
-    /// <inheritdoc/>
     public string Name => "unused-nodes";
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context) => context.ForEach<Node>(Enqueue);
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change.New is Node node)
@@ -40,7 +37,6 @@ internal sealed class UnusedNodeRemoval : IController
         }
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         foreach (string id in context.DueTimers)

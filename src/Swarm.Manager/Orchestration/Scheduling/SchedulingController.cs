@@ -31,7 +31,6 @@ internal sealed class SchedulingController : IController
     public SchedulingController(OrchestrationOptions? options = null) =>
         _queue = new PlacementQueue((options ?? new OrchestrationOptions()).Placement);
 
-    /// <inheritdoc/>
     public string Name => "scheduler";
 
     /// <summary>
@@ -39,7 +38,6 @@ internal sealed class SchedulingController : IController
     /// </summary>
     public PlacementQueue Queue => _queue;
 
-    /// <inheritdoc/>
     public void Initialize(IControllerInitContext context)
     {
         context.ForEach<Node>(NodeChanged);
@@ -47,7 +45,6 @@ internal sealed class SchedulingController : IController
         context.ForEach<ApiTask>(task => Enqueue(task, context.Now));
     }
 
-    /// <inheritdoc/>
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         switch (change.Subject)
@@ -76,7 +73,6 @@ internal sealed class SchedulingController : IController
         _queue.ObjectChanged(change.Old, change.New);
     }
 
-    /// <inheritdoc/>
     public bool Reconcile(IControllerContext context)
     {
         if (_plugins.TakeDifference() is { } difference)

@@ -24,9 +24,6 @@ internal static class NodeFit
     /// Whether a task of an earlier spec stays on its node until the host program of the node is updated. The code of the task is part of
     /// this program. So the node cannot run the current spec yet, and without this rule it would run nothing.
     /// </summary>
-    /// <param name="task">The task.</param>
-    /// <param name="current">The current spec of its service.</param>
-    /// <param name="node">The node of the task.</param>
     public static bool WaitsForProgram(ApiTask task, TaskSpec? current, Node node) =>
         LacksOnlyProgram(current, node) && Allows(task.Spec, node);
 

@@ -11,7 +11,6 @@ internal static class NodeRules
     /// <summary>Whether the node does not respond.</summary>
     public static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
 
-    /// <summary>Whether the node accepts new tasks.</summary>
     public static bool AcceptsTasks(Node node) =>
         node.Status?.State == NodeStatus.Types.State.Ready
         && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active;

@@ -20,7 +20,6 @@ internal sealed class ServiceEntry(Service service)
     /// <summary>The latest version of the service.</summary>
     public Service Service { get; private set; } = service;
 
-    /// <summary>The slots in use.</summary>
     public SortedDictionary<SlotKey, SlotInfo> SlotsInUse { get; } = [];
 
     /// <summary>Free slots that still have old tasks.</summary>
@@ -35,10 +34,8 @@ internal sealed class ServiceEntry(Service service)
     /// <summary>Whether another service may have become ready, so that <see cref="HeldSlots"/> must be checked.</summary>
     public bool MustCheckHeldSlots { get; set; }
 
-    /// <summary>The slots to check.</summary>
     public SortedSet<SlotKey> SlotsToCheck { get; } = [];
 
-    /// <summary>The update in progress.</summary>
     public UpdateProgress Update { get; private set; } = new();
 
     /// <summary>Stores the new version of the service.</summary>

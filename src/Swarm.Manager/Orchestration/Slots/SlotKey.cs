@@ -9,7 +9,6 @@ namespace Swarm.Orchestration.Slots;
 /// <summary>Identifies a slot, which has one running task of a service: a numbered slot, or a node for a global service.</summary>
 internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable<SlotKey>
 {
-    /// <summary>Gets the slot of a task.</summary>
     public static SlotKey Of(ApiTask task) => task.Slot != 0 ? Numbered(task.Slot) : new(0, task.NodeId);
 
     /// <summary>
@@ -19,7 +18,6 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
     public static SlotKey Of(ApiTask task, Service? service) =>
         service?.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob ? Numbered(task.Slot + 1) : Of(task);
 
-    /// <summary>Gets a numbered slot.</summary>
     public static SlotKey Numbered(ulong slot) => new(slot, "");
 
     /// <summary>Gets the number that tasks in this slot have.</summary>
@@ -30,7 +28,6 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
     public IEnumerable<ApiTask> GetTasks(Service service, IStoreReader state) =>
         Slot != 0 ? state.TasksBySlot(service.Id, ToTaskSlot(service)) : state.TasksByServiceAndNode(service.Id, NodeId);
 
-    /// <inheritdoc/>
     public int CompareTo(SlotKey other) =>
         Slot != other.Slot ? Slot.CompareTo(other.Slot) : string.CompareOrdinal(NodeId ?? "", other.NodeId ?? "");
 }
@@ -38,7 +35,6 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
 /// <summary>A slot of a service. The default key means the service itself.</summary>
 internal readonly record struct SlotAddress(string ServiceId, SlotKey Key) : IComparable<SlotAddress>
 {
-    /// <inheritdoc/>
     public int CompareTo(SlotAddress other)
     {
         int order = string.CompareOrdinal(ServiceId, other.ServiceId);

@@ -38,7 +38,6 @@ internal sealed class SlotTasks
     /// <summary>The tasks that must run now or later. Do not modify the array.</summary>
     public ApiTask[] Runnable { get; }
 
-    /// <summary>The newest task.</summary>
     public ApiTask? Newest => All.Length == 0 ? null : All[^1];
 
     /// <summary>Compares the age of two tasks by their creation time.</summary>

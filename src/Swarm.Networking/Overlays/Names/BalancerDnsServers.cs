@@ -10,8 +10,6 @@ namespace Swarm.Networking.Overlays;
 /// which task sent a query, and so which names it can resolve. Other clients in the network resolve the names of this network. Not
 /// thread-safe.
 /// </summary>
-/// <param name="options">The options for the servers.</param>
-/// <param name="names">Creates the names of networks.</param>
 internal sealed class BalancerDnsServers(DnsServerOptions options, DnsNetworks names) : IAsyncDisposable
 {
     private const int DnsPort = 53;

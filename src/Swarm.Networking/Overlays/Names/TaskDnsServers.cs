@@ -12,8 +12,6 @@ namespace Swarm.Networking.Overlays;
 /// Runs a DNS server at 127.0.0.11 in the namespace of each task on this host. The servers use free ports. Rules redirect queries from port
 /// 53, so the task itself can still use port 53. Not thread-safe.
 /// </summary>
-/// <param name="options">The options for the servers.</param>
-/// <param name="names">Creates the names of networks.</param>
 internal sealed class TaskDnsServers(DnsServerOptions options, DnsNetworks names) : IAsyncDisposable
 {
     private const ushort DnsPort = 53;

@@ -63,7 +63,6 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     }
 
     /// <summary>Resets all connections, so that clients do not wait for a response. Continues until the port is released.</summary>
-    /// <param name="accept">Accepts the next connection.</param>
     internal static async Task ResetConnectionsAsync(Func<Task<Socket>> accept)
     {
         while (true)

@@ -21,7 +21,6 @@ namespace Swarm.Networking.Overlays;
 /// A packet is compared with a set of all hosts, so its costs do not depend on their number. With iptables, the hosts are in a tree of chains.
 /// </para>
 /// </remarks>
-/// <param name="desired">The networks of the host.</param>
 internal sealed class TunnelFilter(HostNetworks desired)
 {
     // The bridges of Docker Engine. Containers can forge the addresses of other hosts, and the engine replaces their own address with the
@@ -86,7 +85,6 @@ internal sealed class TunnelFilter(HostNetworks desired)
             + (peers.Length > 0 ? $"add element {set} {{ {string.Join(", ", peers)} }}\n" : "") + table.ToScript(keepChains: true);
     }
 
-    /// <summary>Creates the chains of iptables.</summary>
     public IReadOnlyList<IptablesChain> ToChains()
     {
         var chains = new List<IptablesChain>();

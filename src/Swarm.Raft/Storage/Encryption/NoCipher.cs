@@ -11,16 +11,12 @@ internal sealed class NoCipher : ILogCipher
     {
     }
 
-    /// <inheritdoc/>
     public int Overhead => 0;
 
-    /// <inheritdoc/>
     public bool HasKey(uint keyId) => keyId == 0;
 
-    /// <inheritdoc/>
     public uint Encrypt(Span<byte> text, ReadOnlySpan<byte> associated) => 0;
 
-    /// <inheritdoc/>
     public void Decrypt(uint keyId, Span<byte> text, ReadOnlySpan<byte> associated)
     {
     }

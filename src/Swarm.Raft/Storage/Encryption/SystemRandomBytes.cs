@@ -14,6 +14,5 @@ internal sealed class SystemRandomBytes : IRandomBytes
     {
     }
 
-    /// <inheritdoc/>
     public void Fill(Span<byte> bytes) => RandomNumberGenerator.Fill(bytes);
 }

@@ -18,7 +18,6 @@ internal sealed class WriteAheadLog : IDisposable
     private readonly long _closedAt = -1;
     private SegmentWriter _writer;
 
-    /// <summary>Creates a new log.</summary>
     internal WriteAheadLog(IBlockFileSystem files, RaftDiskOptions options, ILogCipher cipher, LogIdentity identity)
         : this(files, options, cipher)
     {

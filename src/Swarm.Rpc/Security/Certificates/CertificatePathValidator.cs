@@ -50,9 +50,6 @@ internal static class CertificatePathValidator
     }
 
     /// <summary>Checks whether one of the DNS names of a certificate is equal to a name. Ignores upper and lower case.</summary>
-    /// <param name="certificate">The certificate.</param>
-    /// <param name="name">The expected name.</param>
-    /// <returns>True if the certificate has this name.</returns>
     public static bool HasName(X509Certificate2 certificate, string name)
     {
         foreach (X509Extension extension in certificate.Extensions)
@@ -181,9 +178,7 @@ internal static class CertificatePathValidator
 /// <summary>Specifies which side of a connection uses a certificate.</summary>
 internal enum CertificatePurpose
 {
-    /// <summary>The server.</summary>
     Server,
 
-    /// <summary>The client.</summary>
     Client,
 }

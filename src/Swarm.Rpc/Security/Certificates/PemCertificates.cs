@@ -40,7 +40,6 @@ internal static class PemCertificates
     /// <summary>
     /// Removes the differences between texts with the same certificates: spaces around lines, empty lines, and other line ends.
     /// </summary>
-    /// <param name="pem">The PEM text.</param>
     /// <returns>The text with one line end after each line. Empty if the text contains only spaces.</returns>
     public static ByteString Normalize(ByteString pem)
     {

@@ -30,12 +30,12 @@ public sealed class CertificateDirectory
     private const int MaxFormerRoots = 100;
 
     private const int MaxFileSize = 1024 * 1024;
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
 
     /// <summary>Creates an object for a directory. This does not read or create any file.</summary>
     /// <param name="path">The path of the directory. The first save creates it with mode 0700.</param>
     /// <param name="issuer">Reads the certificates.</param>
-    public CertificateDirectory(string path, ICertificateIssuer issuer)
+    public CertificateDirectory(string path, CertificateIssuer issuer)
     {
         ArgumentException.ThrowIfNullOrEmpty(path);
         Path = System.IO.Path.GetFullPath(path);

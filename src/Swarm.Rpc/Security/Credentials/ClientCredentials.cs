@@ -46,7 +46,7 @@ public sealed class ClientCredentials : IPeerCredentials
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">InvalidArgument: this is not a client certificate, or the key does not belong to it.</exception>
-    public static ClientCredentials Create(ICertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
+    public static ClientCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {
         ArgumentNullException.ThrowIfNull(issuer);
         ArgumentNullException.ThrowIfNull(pair);

@@ -6,7 +6,6 @@ namespace Swarm.Security;
 /// <summary>The credentials of one side of a connection: of a node or of a client. Immutable.</summary>
 internal interface IPeerCredentials
 {
-    /// <summary>Gets the certificate and its key.</summary>
     CertificateKeyPair Pair { get; }
 
     /// <summary>Gets the trusted root certificates, in PEM.</summary>

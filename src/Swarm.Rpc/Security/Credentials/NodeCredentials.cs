@@ -56,14 +56,14 @@ public sealed class NodeCredentials : IPeerCredentials
     };
 
     /// <summary>
-    /// Creates credentials. Does not check whether the certificate is trusted. To check this, use <see cref="ICertificateIssuer.Verify"/>.
+    /// Creates credentials. Does not check whether the certificate is trusted. To check this, use <see cref="CertificateIssuer.Verify"/>.
     /// </summary>
     /// <param name="issuer">Reads the certificate.</param>
     /// <param name="pair">The certificate and its key.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The credentials.</returns>
     /// <exception cref="SwarmException">InvalidArgument: this is not a node certificate, or the key does not belong to it.</exception>
-    public static NodeCredentials Create(ICertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
+    public static NodeCredentials Create(CertificateIssuer issuer, CertificateKeyPair pair, ByteString rootPem)
     {
         NodeCertificateInfo info = issuer.Read(pair.CertificatePem, rootPem);
         if (!issuer.IsKeyOf(pair.CertificatePem, pair.KeyPem))
@@ -78,7 +78,7 @@ public sealed class NodeCredentials : IPeerCredentials
     /// <param name="issuer">Reads the certificate.</param>
     /// <param name="rootPem">The root certificates to trust.</param>
     /// <returns>The new credentials.</returns>
-    internal NodeCredentials WithRoot(ICertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
+    internal NodeCredentials WithRoot(CertificateIssuer issuer, ByteString rootPem) => Create(issuer, Pair, rootPem);
 
     /// <inheritdoc/>
     public override string ToString() =>

@@ -14,7 +14,7 @@ public sealed class ClusterCa
     /// <summary>The time by which the validity of a certificate starts in the past: 1 h. It allows clocks to differ.</summary>
     internal static readonly TimeSpan Backdate = TimeSpan.FromHours(1);
 
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly CertificateKeyPair _root;
     private readonly ByteString _crossCertificatesPem;
 
@@ -22,7 +22,7 @@ public sealed class ClusterCa
     /// <param name="issuer">Creates keys and signatures.</param>
     /// <param name="root">The root certificate and its key.</param>
     /// <exception cref="SwarmException">FailedPrecondition: the key does not belong to the certificate.</exception>
-    public ClusterCa(ICertificateIssuer issuer, CertificateKeyPair root)
+    public ClusterCa(CertificateIssuer issuer, CertificateKeyPair root)
         : this(issuer, root, root.CertificatePem, ByteString.Empty)
     {
     }
@@ -38,7 +38,7 @@ public sealed class ClusterCa
     /// Certificates for newer roots that older roots signed, in PEM. The newest must be the first. Can be empty.
     /// </param>
     /// <exception cref="SwarmException">FailedPrecondition: the key does not belong to the certificate.</exception>
-    public ClusterCa(ICertificateIssuer issuer, CertificateKeyPair root, ByteString trustedPem, ByteString crossCertificatesPem)
+    public ClusterCa(CertificateIssuer issuer, CertificateKeyPair root, ByteString trustedPem, ByteString crossCertificatesPem)
     {
         if (!issuer.IsKeyOf(root.CertificatePem, root.KeyPem))
         {
@@ -66,7 +66,7 @@ public sealed class ClusterCa
     /// <param name="issuer">Creates keys and signatures.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The certificate authority. Its root is valid for 20 years.</returns>
-    public static ClusterCa Create(ICertificateIssuer issuer, DateTimeOffset now) => new(issuer, issuer.CreateRoot(now));
+    public static ClusterCa Create(CertificateIssuer issuer, DateTimeOffset now) => new(issuer, issuer.CreateRoot(now));
 
     /// <summary>Computes the digest of a root certificate in the form that cluster objects contain.</summary>
     /// <param name="rootPem">The exact PEM bytes.</param>

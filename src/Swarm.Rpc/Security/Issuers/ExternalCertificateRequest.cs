@@ -12,12 +12,6 @@ namespace Swarm.Security;
 internal sealed record ExternalCertificateRequest(
     ByteString RequestPem, CertificateSubject? Subject, IReadOnlyList<string> ServerNames, bool IsAuthority = false)
 {
-    /// <summary>Creates the request for the certificate of a node.</summary>
-    /// <param name="requestPem">The certificate request of the node.</param>
-    /// <param name="nodeId">The id of the node.</param>
-    /// <param name="role">The role of the node.</param>
-    /// <param name="organization">The id of the cluster.</param>
-    /// <returns>The request.</returns>
     public static ExternalCertificateRequest ForNode(ByteString requestPem, string nodeId, NodeRole role, string organization)
     {
         var subject = new CertificateSubject(organization, SwarmRoleNames.OrganizationalUnit(role), nodeId);

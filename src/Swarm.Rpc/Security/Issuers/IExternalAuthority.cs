@@ -23,7 +23,6 @@ internal interface IExternalAuthority
     /// <param name="rootPem">The root certificates to which the certificate of the server must belong, in PEM.</param>
     /// <param name="request">The content of the certificate.</param>
     /// <param name="cancellationToken">Cancels the request.</param>
-    /// <returns>The certificate in PEM.</returns>
     /// <exception cref="SwarmException">
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: the authority rejected the request, and would reject it again. Other codes: try again
     /// later.

@@ -12,7 +12,7 @@ namespace Swarm.Security;
 /// Creates real keys and certificates: ECDSA with P-256 and SHA-256. The random numbers come from the operating system. The certificates
 /// have the same form as in SwarmKit, so nodes of both kinds trust each other. Thread-safe.
 /// </summary>
-public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
+public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 {
     private const string AuthorityKeyIdentifier = "2.5.29.35";
     private const int RootYears = 20;
@@ -23,8 +23,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
     /// <summary>Gets the shared instance. It has no state.</summary>
     public static OperatingSystemCertificateIssuer Instance { get; } = new();
 
-    /// <inheritdoc/>
-    public CertificateKeyPair CreateRoot(DateTimeOffset now)
+    internal override CertificateKeyPair CreateRoot(DateTimeOffset now)
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var subject = new CertificateSubject("", "", SwarmRoleNames.CertificateAuthority);
@@ -39,19 +38,16 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
         return new CertificateKeyPair(ToPem(root.ExportCertificatePem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
-    /// <inheritdoc/>
-    public CertificateKeyPair CreateRequest()
+    internal override CertificateKeyPair CreateRequest()
     {
         using ECDsa key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest(new X500DistinguishedNameBuilder().Build(), key, HashAlgorithmName.SHA256);
         return new CertificateKeyPair(ToPem(request.CreateSigningRequestPem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
-    /// <inheritdoc/>
-    public void CheckRequest(ByteString requestPem) => _ = OpenRequest(requestPem);
+    internal override void CheckRequest(ByteString requestPem) => _ = OpenRequest(requestPem);
 
-    /// <inheritdoc/>
-    public ByteString Issue(
+    internal override ByteString Issue(
         CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
     {
         PublicKey key = OpenRequest(requestPem).PublicKey;
@@ -70,8 +66,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
             : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
     }
 
-    /// <inheritdoc/>
-    public NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
         IReadOnlyList<X509Certificate2> roots = [];
@@ -86,8 +81,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
         }
     }
 
-    /// <inheritdoc/>
-    public CertificateInfo ReadSubject(ByteString certificatePem)
+    internal override CertificateInfo ReadSubject(ByteString certificatePem)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem);
         try
@@ -101,8 +95,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
         }
     }
 
-    /// <inheritdoc/>
-    public void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
+    internal override void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
     {
         IReadOnlyList<X509Certificate2> chain = PemCertificates.Read(certificatePem, "node certificate");
         IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(rootPem, "root certificate");
@@ -115,8 +108,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
         }
     }
 
-    /// <inheritdoc/>
-    public bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    internal override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
     {
         try
         {
@@ -130,11 +122,9 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
         }
     }
 
-    /// <inheritdoc/>
-    public byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
+    internal override byte[] CreateTokenSecret() => RandomBytes(JoinToken.SecretBytes);
 
-    /// <inheritdoc/>
-    public CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    internal override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
     {
         using X509Certificate2 authority = OpenAuthority(authorityPem);
         return new CertificateAuthorityInfo(
@@ -143,8 +133,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
             authority.NotAfter.ToUniversalTime());
     }
 
-    /// <inheritdoc/>
-    public ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    internal override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
     {
         ArgumentNullException.ThrowIfNull(root);
         using X509Certificate2 authority = OpenAuthority(authorityPem);
@@ -167,8 +156,7 @@ public sealed class OperatingSystemCertificateIssuer : ICertificateIssuer
             : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
     }
 
-    /// <inheritdoc/>
-    public ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    internal override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
     {
         ArgumentNullException.ThrowIfNull(authority);
         using X509Certificate2 certificate = OpenAuthority(authority.CertificatePem);

@@ -26,7 +26,7 @@ public sealed record RootRotationProgress(IReadOnlyList<Node> Renewed, IReadOnly
     /// <param name="nodes">All nodes of the cluster.</param>
     /// <returns>The progress. Null if the cluster does not change its root certificate now.</returns>
     /// <exception cref="SwarmException">InvalidArgument: the new root certificate is damaged.</exception>
-    public static RootRotationProgress? Of(ICertificateIssuer issuer, Cluster cluster, IEnumerable<Node> nodes)
+    public static RootRotationProgress? Of(CertificateIssuer issuer, Cluster cluster, IEnumerable<Node> nodes)
     {
         ArgumentNullException.ThrowIfNull(issuer);
         ArgumentNullException.ThrowIfNull(cluster);

@@ -18,30 +18,26 @@ namespace Swarm.Security;
 /// both sides check them with <see cref="Verify"/>. So tokens, roles, expiry, renewal, changes of the root and other clusters work as with
 /// real certificates.
 /// </remarks>
-internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertificateIssuer
+internal sealed class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
 {
     private const string Prefix = "-----BEGIN SIMULATED ";
 
-    /// <inheritdoc/>
-    public CertificateKeyPair CreateRoot(DateTimeOffset now)
+    internal override CertificateKeyPair CreateRoot(DateTimeOffset now)
     {
         string key = NewKey();
         return new CertificateKeyPair(
             Write("ROOT", Public(key), Seconds(now - ClusterCa.Backdate), Seconds(now.AddYears(20))), Write("KEY", key));
     }
 
-    /// <inheritdoc/>
-    public CertificateKeyPair CreateRequest()
+    internal override CertificateKeyPair CreateRequest()
     {
         string key = NewKey();
         return new CertificateKeyPair(Write("REQUEST", Public(key)), Write("KEY", key));
     }
 
-    /// <inheritdoc/>
-    public void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
+    internal override void CheckRequest(ByteString requestPem) => _ = Fields(requestPem, "REQUEST", 1, "certificate request");
 
-    /// <inheritdoc/>
-    public ByteString Issue(
+    internal override ByteString Issue(
         CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
     {
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))
@@ -55,8 +51,7 @@ internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifi
             "CERTIFICATE", key, issuer, subject.Organization, subject.OrganizationalUnit, subject.CommonName, Seconds(notBefore), Seconds(notAfter));
     }
 
-    /// <inheritdoc/>
-    public NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
+    internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "node certificate");
         if (!SwarmRoleNames.TryParse(fields[3], out NodeRole role))
@@ -70,15 +65,13 @@ internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifi
             ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority), known ? ByteString.CopyFromUtf8(fields[1]) : ByteString.Empty);
     }
 
-    /// <inheritdoc/>
-    public CertificateInfo ReadSubject(ByteString certificatePem)
+    internal override CertificateInfo ReadSubject(ByteString certificatePem)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
         return new CertificateInfo(new CertificateSubject(fields[2], fields[3], fields[4]), Time(fields[5]), Time(fields[6]));
     }
 
-    /// <inheritdoc/>
-    public void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
+    internal override void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now)
     {
         string[] fields = Fields(certificatePem, "CERTIFICATE", 7, "certificate");
         _ = Fields(rootPem, "ROOT", 3, "root certificate");
@@ -93,16 +86,14 @@ internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifi
         }
     }
 
-    /// <inheritdoc/>
-    public bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
+    internal override bool IsKeyOf(ByteString certificatePem, ByteString keyPem)
     {
         string[] certificate = Split(certificatePem);
         string[] key = Split(keyPem);
         return certificate.Length > 1 && key.Length > 1 && key[0] == "KEY" && certificate[1] == Public(key[1]);
     }
 
-    /// <inheritdoc/>
-    public CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
+    internal override CertificateAuthorityInfo ReadAuthority(ByteString authorityPem)
     {
         string[] fields = Split(authorityPem) is ["CROSS", ..]
             ? Fields(authorityPem, "CROSS", 4, "certificate of the authority")
@@ -111,8 +102,7 @@ internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifi
             ByteString.CopyFromUtf8(SwarmRoleNames.CertificateAuthority), ByteString.CopyFromUtf8(fields[0]), Time(fields[^1]));
     }
 
-    /// <inheritdoc/>
-    public ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
+    internal override ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem)
     {
         ArgumentNullException.ThrowIfNull(root);
         if (!IsKeyOf(root.CertificatePem, root.KeyPem))
@@ -124,15 +114,13 @@ internal sealed class SimulatedCertificateIssuer(SeededRandom random) : ICertifi
         return Write("CROSS", authority[0], Fields(root.CertificatePem, "ROOT", 3, "root certificate")[0], authority[1], authority[2]);
     }
 
-    /// <inheritdoc/>
-    public ByteString CreateAuthorityRequest(CertificateKeyPair authority)
+    internal override ByteString CreateAuthorityRequest(CertificateKeyPair authority)
     {
         ArgumentNullException.ThrowIfNull(authority);
         return Write("REQUEST", Fields(authority.CertificatePem, "ROOT", 3, "certificate of the authority")[0]);
     }
 
-    /// <inheritdoc/>
-    public byte[] CreateTokenSecret()
+    internal override byte[] CreateTokenSecret()
     {
         byte[] secret = new byte[JoinToken.SecretBytes];
         random.NextBytes(secret);

@@ -18,7 +18,7 @@ internal sealed class JoinMachine
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(500);
 
-    private readonly ICertificateIssuer _issuer;
+    private readonly CertificateIssuer _issuer;
     private readonly JoinOptions _options;
     private readonly NodeCredentials? _current;
     private readonly CertificateKeyPair _request;
@@ -33,7 +33,7 @@ internal sealed class JoinMachine
     /// <param name="options">The options.</param>
     /// <param name="current">The credentials to renew. Null for a join.</param>
     /// <exception cref="ArgumentException">The options are not valid.</exception>
-    public JoinMachine(ICertificateIssuer issuer, JoinOptions options, NodeCredentials? current = null)
+    public JoinMachine(CertificateIssuer issuer, JoinOptions options, NodeCredentials? current = null)
     {
         options.Validate();
         _issuer = issuer;
@@ -42,7 +42,6 @@ internal sealed class JoinMachine
         _request = issuer.CreateRequest();
     }
 
-    /// <summary>Gets whether this is a renewal and not a join.</summary>
     public bool IsRenewal => _current is not null;
 
     /// <summary>Gets the first step.</summary>
@@ -59,8 +58,6 @@ internal sealed class JoinMachine
     }
 
     /// <summary>Processes the outcome of the last step and returns the next step.</summary>
-    /// <param name="outcome">The outcome of the last step.</param>
-    /// <param name="now">The current time.</param>
     /// <returns>The step to execute. <see cref="JoinStep.Done"/> and <see cref="JoinStep.Failed"/> are the last steps.</returns>
     /// <exception cref="InvalidOperationException">The outcome does not belong to the last step.</exception>
     public JoinStep Next(JoinOutcome outcome, DateTimeOffset now)
@@ -196,7 +193,6 @@ internal abstract record JoinStep
     /// Call CA.GetRootCACertificate without verification of the server. Then report <see cref="JoinOutcome.RootReceived"/> or
     /// <see cref="JoinOutcome.CallFailed"/>.
     /// </summary>
-    /// <param name="Timeout">The time limit.</param>
     public sealed record FetchRoot(TimeSpan Timeout) : JoinStep;
 
     /// <summary>
@@ -209,7 +205,6 @@ internal abstract record JoinStep
     /// <param name="Timeout">The time limit.</param>
     public sealed record RequestCertificate(ByteString RootPem, IssueNodeCertificateRequest Request, TimeSpan Timeout) : JoinStep
     {
-        /// <inheritdoc/>
         public override string ToString() => nameof(RequestCertificate);
     }
 
@@ -248,11 +243,8 @@ internal abstract record JoinOutcome
     public sealed record Requested(string NodeId) : JoinOutcome;
 
     /// <summary>The manager responded to the status call.</summary>
-    /// <param name="Response">The response.</param>
     public sealed record StatusReceived(NodeCertificateStatusResponse Response) : JoinOutcome;
 
-    /// <summary>The call failed.</summary>
-    /// <param name="Error">The error.</param>
     public sealed record CallFailed(SwarmException Error) : JoinOutcome;
 
     /// <summary>The delay has passed.</summary>

@@ -18,7 +18,7 @@ namespace Swarm.Rpc;
 /// <param name="time">The clock.</param>
 /// <param name="logger">Receives a message for each failed attempt.</param>
 /// <remarks>In a simulation, call the methods in a mailbox.</remarks>
-public sealed class NodeEnroller(IRpcTransport transport, ICertificateIssuer issuer, TimeProvider time, ILogger? logger = null)
+public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issuer, TimeProvider time, ILogger? logger = null)
 {
     private readonly ILogger _logger = logger ?? NullLogger.Instance;
 

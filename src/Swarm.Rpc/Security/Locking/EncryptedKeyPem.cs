@@ -16,7 +16,6 @@ internal static class EncryptedKeyPem
 
     /// <summary>Checks whether a key file contains an encrypted key.</summary>
     /// <param name="stored">The content of the file.</param>
-    /// <returns>True if the key is encrypted.</returns>
     public static bool IsEncrypted(ByteString stored)
     {
         ArgumentNullException.ThrowIfNull(stored);
@@ -24,12 +23,10 @@ internal static class EncryptedKeyPem
     }
 
     /// <summary>Writes an encrypted key as PEM.</summary>
-    /// <param name="payload">The encrypted bytes.</param>
     /// <returns>The PEM text.</returns>
     public static ByteString Write(ReadOnlySpan<byte> payload) => ByteString.CopyFromUtf8(PemEncoding.WriteString(Label, payload) + "\n");
 
     /// <summary>Reads an encrypted key from PEM.</summary>
-    /// <param name="stored">The PEM text.</param>
     /// <returns>The encrypted bytes. Null if the text is incomplete or has another label.</returns>
     public static byte[]? Read(ByteString stored)
     {

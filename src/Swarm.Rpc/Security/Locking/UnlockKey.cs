@@ -33,7 +33,7 @@ public sealed class UnlockKey : IEquatable<UnlockKey>
     /// <summary>Creates a new key.</summary>
     /// <param name="issuer">Creates the random bytes: two secrets of join tokens.</param>
     /// <returns>The key.</returns>
-    public static UnlockKey Create(ICertificateIssuer issuer)
+    public static UnlockKey Create(CertificateIssuer issuer)
     {
         ArgumentNullException.ThrowIfNull(issuer);
         return FromBytes([.. issuer.CreateTokenSecret(), .. issuer.CreateTokenSecret()]);

@@ -22,7 +22,6 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
     private readonly string? _base = options.SecretsDirectory;
     private readonly string? _memory = options.SecretsDirectory is null ? FindMemoryFileSystem(options.StateDirectory) : null;
 
-    /// <summary>Gets the directory for the files of one task.</summary>
     public string DirectoryOf(TaskDirectory directory) =>
         (_base ?? _memory) is { } path ? Path.Combine(path, Path.GetFileName(directory.Root)) : directory.Dependencies;
 

@@ -32,8 +32,6 @@ internal sealed class ServiceUsers
     private readonly UserRange? _range;
 
     /// <summary>Reads the users of the tasks that an earlier agent left.</summary>
-    /// <param name="tasksDirectory">The directory of all tasks.</param>
-    /// <param name="logger">Logs records that cannot be read.</param>
     public ServiceUsers(string tasksDirectory, ILogger logger)
     {
         _tasksDirectory = tasksDirectory;

@@ -43,7 +43,6 @@ internal sealed record UserAccount(string Name, uint Uid, uint Gid, IReadOnlyLis
             $"unknown user: {user}. A uid without an account needs a group: use {user}:GID.");
     }
 
-    /// <summary>Whether an account has this user id.</summary>
     public static bool Exists(uint id) => LookUp("", id) is not null;
 
     /// <summary>Creates the user of a service that has no account. Its home is the task's own directory.</summary>

@@ -78,8 +78,6 @@ internal sealed class ProcessScanner
 }
 
 /// <summary>Shares one scan of all processes between measurements that start at almost the same time. Thread-safe.</summary>
-/// <param name="scanner">Scans the processes.</param>
-/// <param name="time">The clock.</param>
 internal sealed class RecentScan(ProcessScanner scanner, TimeProvider time)
 {
     // The agent measures all tasks one after the other, at most once per second.

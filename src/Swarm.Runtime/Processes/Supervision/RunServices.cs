@@ -15,7 +15,6 @@ internal sealed record RunServices(
     TimeProvider Time,
     ILogger Logger)
 {
-    /// <summary>The scans for measurements.</summary>
     public RecentScan Measurements { get; } = new(Scanner, Time);
 
     /// <summary>Limits the number of commands that start at the same time.</summary>

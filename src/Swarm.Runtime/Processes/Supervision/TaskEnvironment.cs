@@ -55,7 +55,6 @@ internal static class VolumeVariables
     /// <summary>Creates one variable for each volume of a task, for example <c>SWARM_VOLUME_DATA=/path</c> for the volume <c>data</c>.</summary>
     /// <param name="task">The task, with the volumes that the managers selected.</param>
     /// <param name="dependencies">The volumes of this node.</param>
-    /// <returns>The variables.</returns>
     /// <exception cref="TaskControllerException">Temporary: a volume is not available yet.</exception>
     public static IEnumerable<string> Of(ApiTask task, ITaskDependencies dependencies) => task.GetVolumes().Select(volume =>
     {

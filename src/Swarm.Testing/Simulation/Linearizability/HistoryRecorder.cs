@@ -12,8 +12,6 @@ internal sealed class HistoryRecorder<TInput, TOutput>
     private long _stamp;
 
     /// <summary>Records a call. Use this method before you send the request.</summary>
-    /// <param name="client">The client that calls the operation.</param>
-    /// <param name="input">The request.</param>
     /// <returns>The sequence number, which identifies the call.</returns>
     public long Call(int client, TInput input)
     {

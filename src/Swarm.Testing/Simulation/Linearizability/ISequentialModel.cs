@@ -23,7 +23,6 @@ internal interface ISequentialModel<TState, TInput, TOutput> where TState : notn
     /// <summary>
     /// Gets the independent part of the object that an operation uses. Operations with different keys never affect each other.
     /// </summary>
-    /// <param name="input">The request.</param>
     /// <returns>The key; an empty string if the object has only one part.</returns>
     string KeyOf(TInput input) => "";
 }

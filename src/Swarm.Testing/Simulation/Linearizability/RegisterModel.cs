@@ -10,13 +10,10 @@ namespace Swarm.Simulation;
 /// </remarks>
 internal sealed class RegisterModel : ISequentialModel<long, RegisterInput, long>
 {
-    /// <inheritdoc/>
     public long Initial => 0;
 
-    /// <inheritdoc/>
     public string KeyOf(RegisterInput input) => input.Key;
 
-    /// <inheritdoc/>
     public bool Step(long state, HistoryOperation<RegisterInput, long> operation, out long next)
     {
         ArgumentNullException.ThrowIfNull(operation);

@@ -12,16 +12,12 @@ internal sealed class SimulatedPlugins(SimulatedStorage storage, string node, st
 {
     private const string OnlyUnary = "Storage plugins have only calls with one request and one response.";
 
-    /// <inheritdoc/>
     public IReadOnlyList<string> Names { get; } = [SimulatedStorage.PluginName];
 
-    /// <inheritdoc/>
     public bool NeedDirectories => false;
 
-    /// <inheritdoc/>
     public CallInvoker? Find(string name) => name == SimulatedStorage.PluginName ? this : null;
 
-    /// <inheritdoc/>
     public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request)
     {
@@ -39,20 +35,16 @@ internal sealed class SimulatedPlugins(SimulatedStorage storage, string node, st
             response, Task.FromResult(new Metadata()), static () => Status.DefaultSuccess, static () => [], static () => { });
     }
 
-    /// <inheritdoc/>
     public override TResponse BlockingUnaryCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) =>
         (TResponse)storage.Handle(node, zone, request);
 
-    /// <inheritdoc/>
     public override AsyncServerStreamingCall<TResponse> AsyncServerStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options, TRequest request) => throw new NotSupportedException(OnlyUnary);
 
-    /// <inheritdoc/>
     public override AsyncClientStreamingCall<TRequest, TResponse> AsyncClientStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException(OnlyUnary);
 
-    /// <inheritdoc/>
     public override AsyncDuplexStreamingCall<TRequest, TResponse> AsyncDuplexStreamingCall<TRequest, TResponse>(
         Method<TRequest, TResponse> method, string? host, CallOptions options) => throw new NotSupportedException(OnlyUnary);
 }

@@ -9,7 +9,7 @@ namespace Swarm.Rpc.Server.Tests;
 /// <summary>Tests requests to a real server with the API of CFSSL.</summary>
 public sealed class CfsslAuthorityTests
 {
-    private static readonly ICertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
     private readonly CertificateKeyPair _root = Issuer.CreateRoot(DateTimeOffset.UtcNow);
     private readonly TestCluster _cluster = new();
 

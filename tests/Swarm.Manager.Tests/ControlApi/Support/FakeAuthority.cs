@@ -6,7 +6,7 @@ using Swarm.Security;
 namespace Swarm.Manager.Tests.ControlApi;
 
 /// <summary>An external authority in this process. It signs the certificate of one other authority.</summary>
-internal sealed class FakeAuthority(ICertificateIssuer issuer) : IExternalAuthority
+internal sealed class FakeAuthority(CertificateIssuer issuer) : IExternalAuthority
 {
     /// <summary>Gets or sets whether the authority responds.</summary>
     public bool IsReachable { get; set; } = true;

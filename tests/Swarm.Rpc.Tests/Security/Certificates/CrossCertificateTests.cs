@@ -16,7 +16,7 @@ public sealed class CrossCertificateTests
     [MemberData(nameof(IsSimulated))]
     public void NewCertificate_IsAcceptedByNodesWithAnyFormerRoot(bool isSimulated)
     {
-        ICertificateIssuer issuer = CreateIssuer(isSimulated);
+        CertificateIssuer issuer = CreateIssuer(isSimulated);
         CertificateKeyPair first = issuer.CreateRoot(TestTime.Now);
         CertificateKeyPair second = issuer.CreateRoot(TestTime.Now);
         CertificateKeyPair third = issuer.CreateRoot(TestTime.Now);
@@ -37,7 +37,7 @@ public sealed class CrossCertificateTests
     [Fact]
     public void NewRoot_FormerRootHasANameInUtf8_NodesOfTheClusterAcceptIt()
     {
-        ICertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
+        CertificateIssuer issuer = OperatingSystemCertificateIssuer.Instance;
         CertificateKeyPair former = CreateRootWithUtf8Name();
         CertificateKeyPair root = issuer.CreateRoot(TestTime.Now);
         Assert.NotEqual(issuer.ReadAuthority(former.CertificatePem).Subject, issuer.ReadAuthority(root.CertificatePem).Subject);
@@ -58,7 +58,7 @@ public sealed class CrossCertificateTests
     [MemberData(nameof(IsSimulated))]
     public void CrossSign_WithAnotherKey_IsRejected(bool isSimulated)
     {
-        ICertificateIssuer issuer = CreateIssuer(isSimulated);
+        CertificateIssuer issuer = CreateIssuer(isSimulated);
         CertificateKeyPair root = issuer.CreateRoot(TestTime.Now);
         CertificateKeyPair other = issuer.CreateRoot(TestTime.Now);
 
@@ -72,7 +72,7 @@ public sealed class CrossCertificateTests
     [MemberData(nameof(IsSimulated))]
     public void ReadAuthority_CertificateOfANode_IsRejected(bool isSimulated)
     {
-        ICertificateIssuer issuer = CreateIssuer(isSimulated);
+        CertificateIssuer issuer = CreateIssuer(isSimulated);
         NodeCredentials node = ClusterCa.Create(issuer, TestTime.Now)
             .IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now);
 
@@ -91,7 +91,7 @@ public sealed class CrossCertificateTests
         Assert.Equal(ByteString.Empty, PemCertificates.Normalize(ByteString.CopyFromUtf8(" \n")));
     }
 
-    private static ICertificateIssuer CreateIssuer(bool isSimulated) =>
+    private static CertificateIssuer CreateIssuer(bool isSimulated) =>
         isSimulated ? new SimulatedCertificateIssuer(new SeededRandom(1)) : OperatingSystemCertificateIssuer.Instance;
 
     private static CertificateKeyPair CreateRootWithUtf8Name()

@@ -14,7 +14,7 @@ public sealed class ClientCredentialsTests
     [MemberData(nameof(Issuers))]
     public void IssueClientCredentials_ContainTheClientAndItsPermissions(bool real)
     {
-        ICertificateIssuer issuer = Issuer(real);
+        CertificateIssuer issuer = Issuer(real);
         ClusterCa ca = ClusterCa.Create(issuer, TestTime.Now);
         ClientCredentials full = ca.IssueClientCredentials("alice", false, "cluster1", TimeSpan.FromDays(30), TestTime.Now);
         ClientCredentials reader = ca.IssueClientCredentials("bob", true, "cluster1", TimeSpan.FromDays(30), TestTime.Now);
@@ -29,7 +29,7 @@ public sealed class ClientCredentialsTests
     [MemberData(nameof(Issuers))]
     public void Roles_AreNotExchangeable(bool real)
     {
-        ICertificateIssuer issuer = Issuer(real);
+        CertificateIssuer issuer = Issuer(real);
         ClusterCa ca = ClusterCa.Create(issuer, TestTime.Now);
         ClientCredentials client = ca.IssueClientCredentials("alice", false, "cluster1", TimeSpan.FromDays(1), TestTime.Now);
         NodeCredentials node = ca.IssueCredentials("node1", NodeRole.Manager, "cluster1", TimeSpan.FromDays(1), TestTime.Now);
@@ -43,7 +43,7 @@ public sealed class ClientCredentialsTests
     [MemberData(nameof(Issuers))]
     public void Create_KeyOfAnotherCertificate_IsRejected(bool real)
     {
-        ICertificateIssuer issuer = Issuer(real);
+        CertificateIssuer issuer = Issuer(real);
         ClusterCa ca = ClusterCa.Create(issuer, TestTime.Now);
         ClientCredentials client = ca.IssueClientCredentials("alice", false, "cluster1", TimeSpan.FromDays(1), TestTime.Now);
         var mixed = new CertificateKeyPair(client.Pair.CertificatePem, issuer.CreateRequest().KeyPem);
@@ -79,6 +79,6 @@ public sealed class ClientCredentialsTests
         Assert.DoesNotContain("PRIVATE", client.ToString(), StringComparison.Ordinal);
     }
 
-    private static ICertificateIssuer Issuer(bool real) =>
+    private static CertificateIssuer Issuer(bool real) =>
         real ? OperatingSystemCertificateIssuer.Instance : new SimulatedCertificateIssuer(new SeededRandom(1));
 }

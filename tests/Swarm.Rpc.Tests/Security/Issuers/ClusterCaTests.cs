@@ -10,7 +10,7 @@ namespace Swarm.Security.Tests;
 
 public class ClusterCaTests
 {
-    private static readonly ICertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
     private readonly ClusterCa _ca = ClusterCa.Create(Issuer, TestTime.Now);
 
     [Fact]

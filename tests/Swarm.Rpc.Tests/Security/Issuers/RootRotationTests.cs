@@ -12,7 +12,7 @@ namespace Swarm.Security.Tests;
 /// </summary>
 public class RootRotationTests
 {
-    private static readonly ICertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
+    private static readonly CertificateIssuer Issuer = OperatingSystemCertificateIssuer.Instance;
     private readonly ClusterCa _old = ClusterCa.Create(Issuer, TestTime.Now);
     private readonly ClusterCa _new = ClusterCa.Create(Issuer, TestTime.Now);
 

@@ -43,7 +43,6 @@ internal sealed class GossipCipher : IDisposable
     /// <summary>Encrypts a packet.</summary>
     /// <param name="message">The message.</param>
     /// <param name="nonce">A new random nonce with <see cref="NonceBytes"/> bytes.</param>
-    /// <returns>The packet.</returns>
     public byte[] EncryptPacket(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce)
     {
         byte[] packet = new byte[message.Length + Overhead];
@@ -52,7 +51,6 @@ internal sealed class GossipCipher : IDisposable
     }
 
     /// <summary>Decrypts a packet.</summary>
-    /// <param name="packet">The packet.</param>
     /// <returns>The message. Null if the packet is damaged, or encrypted with another key.</returns>
     public byte[]? DecryptPacket(ReadOnlySpan<byte> packet) => Decrypt(packet, []);
 
@@ -86,7 +84,6 @@ internal sealed class GossipCipher : IDisposable
     /// <returns>The message. Null if the stream is damaged, or encrypted with another key.</returns>
     public byte[]? DecryptStream(ReadOnlySpan<byte> header, ReadOnlySpan<byte> content) => Decrypt(content, header);
 
-    /// <inheritdoc/>
     public void Dispose() => Array.ForEach(_keys, static k => k.Dispose());
 
     private void Encrypt(ReadOnlySpan<byte> message, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> header, Span<byte> output)

@@ -66,7 +66,6 @@ internal sealed partial class GossipMachine
     public bool HasLeft => _members.Self.State == MemberState.Left && (_members.News.Count == 0 || !_members.Reachable.Any());
 
     /// <summary>Joins the group.</summary>
-    /// <param name="now">The current time.</param>
     public void Start(DateTimeOffset now) => Step(now, () =>
     {
         _prober.Start();
@@ -79,7 +78,6 @@ internal sealed partial class GossipMachine
     /// Sets the addresses through which this member joins. Use the addresses of all managers: if a manager is not a member itself, it forwards the
     /// connection to a member.
     /// </summary>
-    /// <param name="addresses">The addresses.</param>
     public void SetEntryPoints(IReadOnlyList<IPEndPoint> addresses)
     {
         _entryPoints = addresses;
@@ -106,7 +104,6 @@ internal sealed partial class GossipMachine
     /// Leaves the group. The others remove the entries of this member immediately. Continue to run the machine until <see cref="HasLeft"/>, for one
     /// second at most.
     /// </summary>
-    /// <param name="now">The current time.</param>
     public void Leave(DateTimeOffset now) => Step(now, () =>
     {
         _database.Leave();
@@ -114,7 +111,6 @@ internal sealed partial class GossipMachine
     });
 
     /// <summary>Runs everything that is due.</summary>
-    /// <param name="now">The current time.</param>
     public void OnTimer(DateTimeOffset now) => Step(now, () =>
     {
         _prober.OnTimer();
@@ -150,7 +146,6 @@ internal sealed partial class GossipMachine
     });
 
     /// <summary>Returns the outputs since the last call, in order, and clears the list.</summary>
-    /// <returns>The outputs.</returns>
     public IReadOnlyList<GossipOutput> TakeOutputs() => _context.TakeOutputs();
 
     private static DateTimeOffset? Earliest(params ReadOnlySpan<DateTimeOffset?> times)

@@ -11,8 +11,6 @@ internal abstract record GossipOutput
     }
 
     /// <summary>Encrypt a message and send it as one UDP packet. No report is needed.</summary>
-    /// <param name="To">The receiver.</param>
-    /// <param name="Message">The message.</param>
     public sealed record SendPacket(IPEndPoint To, ReadOnlyMemory<byte> Message) : GossipOutput;
 
     /// <summary>
@@ -27,7 +25,6 @@ internal abstract record GossipOutput
     public sealed record Connect(long Id, IPEndPoint To, ReadOnlyMemory<byte> Message, bool HasResponse, TimeSpan Timeout) : GossipOutput;
 
     /// <summary>The entries of a network have changed. Read them with <see cref="GossipMachine.GetEntries"/>.</summary>
-    /// <param name="NetworkId">The id of the network.</param>
     public sealed record NetworkChanged(string NetworkId) : GossipOutput;
 
     /// <summary>

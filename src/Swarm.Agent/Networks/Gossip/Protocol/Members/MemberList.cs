@@ -39,7 +39,6 @@ internal sealed class MemberList
     /// <summary>News about members, networks and other members' events.</summary>
     public BroadcastQueue News { get; }
 
-    /// <summary>This member.</summary>
     public MemberAnnouncement Self { get; private set; }
 
     /// <summary>All other members, ordered by name, including members that left or do not respond.</summary>

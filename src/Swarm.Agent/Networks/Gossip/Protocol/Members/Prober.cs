@@ -49,7 +49,6 @@ internal sealed class Prober(GossipContext context, MemberList members, Action<M
         }
     }
 
-    /// <summary>Starts to probe.</summary>
     public void Start() => _nextTurn = context.Now + context.Random.Vary(context.Options.ProbeInterval);
 
     /// <summary>Runs everything that is due.</summary>

@@ -20,7 +20,6 @@ internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Ph
     public const string Table = "overlay_peer_table";
 
     /// <summary>Creates the address of the network interface that Docker Engines use for an IPv4 address, if the user sets no other.</summary>
-    /// <param name="address">The address in the network.</param>
     /// <returns>For example 02:42:0a:00:01:05 for 10.0.1.5. For an IPv6 address, the last four bytes of the address are used.</returns>
     public static PhysicalAddress CreateMac(IPAddress address)
     {
@@ -29,7 +28,6 @@ internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Ph
     }
 
     /// <summary>Reads the value of an entry.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>The record. Null if the value is invalid.</returns>
     public static OverlayPeerRecord? TryParse(ReadOnlyMemory<byte> value)
     {
@@ -51,7 +49,6 @@ internal sealed record OverlayPeerRecord(IPAddress Address, int PrefixLength, Ph
     }
 
     /// <summary>Creates the value of an entry.</summary>
-    /// <returns>The value.</returns>
     public ReadOnlyMemory<byte> ToValue() => new PeerValue
     {
         Address = string.Create(CultureInfo.InvariantCulture, $"{Address}/{PrefixLength}"),

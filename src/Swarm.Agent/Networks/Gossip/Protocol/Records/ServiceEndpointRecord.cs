@@ -6,8 +6,6 @@ using Swarm.Networking.Gossip.Wire;
 namespace Swarm.Networking.Gossip;
 
 /// <summary>A container in an overlay network: its names, its service, and the published ports. Immutable.</summary>
-/// <param name="Name">The name of the container.</param>
-/// <param name="Address">The address in the network.</param>
 internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
 {
     /// <summary>The name of the table.</summary>
@@ -40,7 +38,6 @@ internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
     public bool IsDisabled { get; init; }
 
     /// <summary>Reads the value of an entry.</summary>
-    /// <param name="value">The value.</param>
     /// <returns>The record. Null if the value is invalid.</returns>
     public static ServiceEndpointRecord? TryParse(ReadOnlyMemory<byte> value)
     {
@@ -66,7 +63,6 @@ internal sealed record ServiceEndpointRecord(string Name, IPAddress Address)
     }
 
     /// <summary>Creates the value of an entry.</summary>
-    /// <returns>The value.</returns>
     public ReadOnlyMemory<byte> ToValue() => new EndpointValue
     {
         Name = Name,

@@ -15,7 +15,6 @@ internal sealed class MemberNetworks(GossipContext context)
         && networks.TryGetValue(network, out State state) && state.LeftAt is null;
 
     /// <summary>Processes an event.</summary>
-    /// <returns>True if it is new.</returns>
     public bool Apply(string member, string network, ulong time, bool hasLeft)
     {
         if (!_members.TryGetValue(member, out SortedDictionary<string, State>? networks))

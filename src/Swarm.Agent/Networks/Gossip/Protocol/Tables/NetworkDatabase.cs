@@ -48,7 +48,6 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
     /// <summary>Sets the networks and entries of this member.</summary>
     /// <param name="networks">The ids of all networks.</param>
     /// <param name="entries">All entries. Their networks must be in the list.</param>
-    /// <returns>The new networks.</returns>
     public IReadOnlyList<string> SetContent(IReadOnlyCollection<string> networks, IReadOnlyCollection<GossipEntry> entries)
     {
         _hasContent = true;
@@ -111,7 +110,6 @@ internal sealed partial class NetworkDatabase(GossipContext context, MemberList 
         }
     }
 
-    /// <summary>Creates the event that this member leaves.</summary>
     public void Leave() => members.News.Add("event " + members.Self.Name, GossipWriter.CreateData(ToData(
         DataKind.Member, new MemberEvent { Change = MemberEvent.Types.Change.Left, Time = ++_time, Member = members.Self.Name })));
 

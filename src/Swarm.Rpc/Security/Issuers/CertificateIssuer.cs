@@ -11,23 +11,23 @@ namespace Swarm.Security;
 /// <see cref="OperatingSystemCertificateIssuer"/> uses real cryptography. <see cref="SimulatedCertificateIssuer"/> is for simulations. All
 /// other code treats the results as opaque PEM text.
 /// </remarks>
-public interface ICertificateIssuer
+public abstract class CertificateIssuer
 {
     /// <summary>Creates a root certificate with its key. It is valid for 20 years.</summary>
     /// <param name="now">The current time.</param>
     /// <returns>The root certificate and its key.</returns>
-    CertificateKeyPair CreateRoot(DateTimeOffset now);
+    internal abstract CertificateKeyPair CreateRoot(DateTimeOffset now);
 
     /// <summary>Creates a key for a node and a certificate request for this key.</summary>
     /// <returns>The request and the key.</returns>
-    CertificateKeyPair CreateRequest();
+    internal abstract CertificateKeyPair CreateRequest();
 
     /// <summary>Checks a certificate request. Use it to reject an invalid request before anything is stored.</summary>
     /// <param name="requestPem">The request.</param>
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: this is not a certificate request, its signature is wrong, or its key is too weak.
     /// </exception>
-    void CheckRequest(ByteString requestPem);
+    internal abstract void CheckRequest(ByteString requestPem);
 
     /// <summary>Issues the certificate of a node or a client. The certificate of a client cannot be used as a server certificate.</summary>
     /// <param name="root">The root certificate and its key.</param>
@@ -39,7 +39,7 @@ public interface ICertificateIssuer
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: the certificate request is not valid. FailedPrecondition: the root key does not belong to the root certificate.
     /// </exception>
-    ByteString Issue(
+    internal abstract ByteString Issue(
         CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter);
 
     /// <summary>Reads a node certificate. Does not check whether it is trusted.</summary>
@@ -49,26 +49,26 @@ public interface ICertificateIssuer
     /// </param>
     /// <returns>The content of the certificate.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: this is not a node certificate.</exception>
-    NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem);
+    internal abstract NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem);
 
     /// <summary>Reads the subject and the validity of a certificate with any role. Does not check whether it is trusted.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>
     /// <returns>The subject and the validity.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: this is not a certificate.</exception>
-    CertificateInfo ReadSubject(ByteString certificatePem);
+    internal abstract CertificateInfo ReadSubject(ByteString certificatePem);
 
     /// <summary>Verifies that a certificate was issued under one of the roots and is valid now.</summary>
     /// <param name="certificatePem">The certificate. Intermediate certificates can follow it.</param>
     /// <param name="rootPem">One or more root certificates.</param>
     /// <param name="now">The current time.</param>
     /// <exception cref="Core.SwarmException">Unauthenticated: the certificate is not trusted. The message contains the reason.</exception>
-    void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now);
+    internal abstract void Verify(ByteString certificatePem, ByteString rootPem, DateTimeOffset now);
 
     /// <summary>Checks whether a private key belongs to a certificate.</summary>
     /// <param name="certificatePem">The certificate. It must be the first certificate in the text.</param>
     /// <param name="keyPem">The key.</param>
     /// <returns>True if they belong together. False if not, or if one of the texts is not valid.</returns>
-    bool IsKeyOf(ByteString certificatePem, ByteString keyPem);
+    internal abstract bool IsKeyOf(ByteString certificatePem, ByteString keyPem);
 
     /// <summary>Reads the certificate of a certificate authority. Does not check whether it is trusted.</summary>
     /// <param name="authorityPem">The certificate.</param>
@@ -76,7 +76,7 @@ public interface ICertificateIssuer
     /// <exception cref="Core.SwarmException">
     /// InvalidArgument: this is not exactly one certificate, or it may not sign other certificates.
     /// </exception>
-    CertificateAuthorityInfo ReadAuthority(ByteString authorityPem);
+    internal abstract CertificateAuthorityInfo ReadAuthority(ByteString authorityPem);
 
     /// <summary>
     /// Signs the certificate of another authority. With the result, a peer that trusts only the first authority also trusts the other one.
@@ -88,15 +88,15 @@ public interface ICertificateIssuer
     /// InvalidArgument: this is not the certificate of an authority. FailedPrecondition: the root key does not belong to the root
     /// certificate.
     /// </exception>
-    ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem);
+    internal abstract ByteString CrossSign(CertificateKeyPair root, ByteString authorityPem);
 
     /// <summary>Creates a certificate request with the key and the subject of an authority. Another authority can sign it.</summary>
     /// <param name="authority">The certificate of the authority, with its key.</param>
     /// <returns>The certificate request in PEM.</returns>
     /// <exception cref="Core.SwarmException">InvalidArgument: the certificate or the key is not valid.</exception>
-    ByteString CreateAuthorityRequest(CertificateKeyPair authority);
+    internal abstract ByteString CreateAuthorityRequest(CertificateKeyPair authority);
 
     /// <summary>Creates the secret of a join token.</summary>
     /// <returns><see cref="JoinToken.SecretBytes"/> random bytes.</returns>
-    byte[] CreateTokenSecret();
+    internal abstract byte[] CreateTokenSecret();
 }
