@@ -8,7 +8,7 @@ namespace Swarm.Security;
 /// <param name="Subject">The subject, in DER.</param>
 /// <param name="PublicKey">The public key, as SubjectPublicKeyInfo in DER.</param>
 /// <param name="NotAfter">The end of the validity.</param>
-public sealed record CertificateAuthorityInfo(ByteString Subject, ByteString PublicKey, DateTimeOffset NotAfter)
+internal sealed record CertificateAuthorityInfo(ByteString Subject, ByteString PublicKey, DateTimeOffset NotAfter)
 {
     /// <summary>
     /// Checks whether a node reported that this authority issued its certificate. Nodes report this each time they open a session.

@@ -5,4 +5,4 @@ namespace Swarm.Security;
 /// <param name="Subject">The subject.</param>
 /// <param name="NotBefore">The start of the validity.</param>
 /// <param name="NotAfter">The end of the validity.</param>
-public sealed record CertificateInfo(CertificateSubject Subject, DateTimeOffset NotBefore, DateTimeOffset NotAfter);
+internal sealed record CertificateInfo(CertificateSubject Subject, DateTimeOffset NotBefore, DateTimeOffset NotAfter);

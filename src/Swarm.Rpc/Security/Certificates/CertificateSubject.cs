@@ -8,7 +8,7 @@ namespace Swarm.Security;
 /// <param name="Organization">O: the id of the cluster.</param>
 /// <param name="OrganizationalUnit">OU: the role.</param>
 /// <param name="CommonName">CN: the id of the node.</param>
-public sealed record CertificateSubject(string Organization, string OrganizationalUnit, string CommonName)
+internal sealed record CertificateSubject(string Organization, string OrganizationalUnit, string CommonName)
 {
     private const string CommonNameType = "2.5.4.3";
     private const string OrganizationType = "2.5.4.10";

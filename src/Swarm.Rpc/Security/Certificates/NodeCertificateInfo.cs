@@ -15,7 +15,7 @@ namespace Swarm.Security;
 /// The public key of the issuer, as SubjectPublicKeyInfo in DER. Empty if the issuer is neither one of the given roots nor one of the
 /// certificates that follow the node certificate.
 /// </param>
-public sealed record NodeCertificateInfo(
+internal sealed record NodeCertificateInfo(
     string NodeId,
     NodeRole Role,
     string Organization,
