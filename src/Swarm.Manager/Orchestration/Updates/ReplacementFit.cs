@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Orchestration.Allocation;
 using Swarm.Orchestration.Scheduling;
 using Swarm.Orchestration.Slots;
 using Swarm.Scheduler;
