@@ -105,16 +105,21 @@ public sealed class SoakTests(ITestOutputHelper output) : IDisposable
         waiting.Clear();
 
         // The length of the log depends on the speed of the disk, because entries are written during a snapshot, too.
-        RaftStatus status = await node.GetStatusAsync();
-        long inLog = (long)(status.LastIndex + 1 - status.FirstIndex) * EntryBytes / Mebibyte;
-        long inUse = (GC.GetTotalMemory(forceFullCollection: true) / Mebibyte) - elsewhere;
+        // The last snapshot may still be in progress, with its buffers.
+        long inLog = 0, inUse = 0;
+        await Eventually.TrueAsync("unused memory is released", async () =>
+        {
+            RaftStatus status = await node.GetStatusAsync();
+            inLog = (long)(status.LastIndex + 1 - status.FirstIndex) * EntryBytes / Mebibyte;
+            inUse = (GC.GetTotalMemory(forceFullCollection: true) / Mebibyte) - elsewhere;
+            return inUse < inLog + MaxInUse;
+        });
         Say($"{entries / clock.Elapsed.TotalSeconds:0} entries/s; {inUse} MiB are in use, {inLog} MiB of them in the log" +
             $" ({elsewhere} MiB in other places)");
         Say($"{machine.AppliedMeanwhile} of {entries} were applied while one of {machine.Snapshots} snapshots was written");
         Assert.True(Minutes is null || longest < MaxDelay, $"a proposal took {longest}");
         Assert.True(machine.AppliedMeanwhile > machine.Snapshots, $"{machine.AppliedMeanwhile} entries were applied during " +
             $"{machine.Snapshots} snapshots");
-        Assert.True(inUse < inLog + MaxInUse, "unused memory is not released");
         Assert.All(samples, static s => Assert.True(s is { Heap: < MaxHeap, Resident: < MaxResident, Disk: < MaxDisk }, s.ToString()));
         if (time >= TimeSpan.FromMinutes(2))
         {
