@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
@@ -8,6 +9,7 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Rpc.InMemory;
 using Swarm.Store;
 
 namespace Swarm.EngineApi;
@@ -23,7 +25,7 @@ namespace Swarm.EngineApi;
 /// </remarks>
 internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 {
-    private readonly Control.ControlClient _control = new(node.Client.Invoker);
+    private readonly Control.ControlClient _control = new(node.Client.Invoker.Intercept(new DirectRequests()));
 
     /// <summary>Gets the node. It also creates, joins, unlocks and leaves clusters.</summary>
     public SwarmNode Node => node;

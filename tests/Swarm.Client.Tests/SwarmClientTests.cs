@@ -17,8 +17,8 @@ public sealed class SwarmClientTests
     public async Task Resolve_IdNameOrBeginningOfTheId_FindsIt()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service web = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
-        await manager.Client.Services.CreateAsync(Samples.Spec("web2"), Cancellation);
+        Service web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("web2"), Cancellation);
 
         Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync(web.Id, Cancellation)).Id);
         Assert.Equal(web.Id, (await manager.Client.Services.ResolveAsync("web", Cancellation)).Id);
@@ -29,7 +29,7 @@ public sealed class SwarmClientTests
     public async Task Resolve_OneCharacter_IsNotTheBeginningOfAnId()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service web = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
+        Service web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
 
         await AssertRejectedAsync(
             SwarmErrorCode.NotFound, $"service {web.Id[..1]} not found", () => manager.Client.Services.ResolveAsync(web.Id[..1], Cancellation));
@@ -40,8 +40,8 @@ public sealed class SwarmClientTests
     public async Task Resolve_NoneOrSeveral_IsRejected()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "same"));
-        await manager.PutAsync(Samples.Node("n2", "same"));
+        await manager.PutAsync(TestObjects.Node("n1", "same"));
+        await manager.PutAsync(TestObjects.Node("n2", "same"));
 
         await AssertRejectedAsync(SwarmErrorCode.NotFound, "node nothere not found", () =>
             manager.Client.Nodes.ResolveAsync("nothere", Cancellation));
@@ -79,7 +79,7 @@ public sealed class SwarmClientTests
     public async Task Update_AnotherWriterWasFaster_ReadsAgain()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
+        Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
         int tries = 0;
 
         Service updated = await manager.Client.Services.UpdateAsync(
@@ -121,7 +121,7 @@ public sealed class SwarmClientTests
     public async Task Wait_Converges_ReportsEachStepOnce()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
+        Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
         var seen = new List<string>();
 
         // Each report starts the next task. So each check except the last one finds one more running task.
@@ -130,7 +130,7 @@ public sealed class SwarmClientTests
             seen.Add($"{p.Running}/{p.Desired} {p.Phase}");
             if (p.Running < 2)
             {
-                manager.PutAsync(Samples.Task($"t{p.Running}", service, p.Running + 1)).Wait(Cancellation);
+                manager.PutAsync(TestObjects.Task($"t{p.Running}", service, p.Running + 1)).Wait(Cancellation);
             }
         });
         ServiceProgress last = await manager.Client.Services.WaitAsync(
@@ -144,8 +144,8 @@ public sealed class SwarmClientTests
     public async Task Wait_TimeRunsOut_SaysHowFarAndWhy()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
-        await manager.PutAsync(Samples.Task("a", service, 1, TaskState.Pending, "", "no suitable node"));
+        Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        await manager.PutAsync(TestObjects.Task("a", service, 1, TaskState.Pending, "", "no suitable node"));
 
         await AssertRejectedAsync(
             SwarmErrorCode.DeadlineExceeded,
@@ -157,11 +157,11 @@ public sealed class SwarmClientTests
     public async Task Wait_NodeOfTheTaskIsDown_SaysSo()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Node down = Samples.Node("n1", "node-1");
+        Node down = TestObjects.Node("n1", "node-1");
         down.Status.State = NodeStatus.Types.State.Down;
         await manager.PutAsync(down);
-        Service service = await manager.Client.Services.CreateAsync(Samples.Spec("web", replicas: 1), Cancellation);
-        await manager.PutAsync(Samples.Task("a", service, 1, TaskState.Assigned));
+        Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web", replicas: 1), Cancellation);
+        await manager.PutAsync(TestObjects.Task("a", service, 1, TaskState.Assigned));
 
         await AssertExplainedAsync(
             manager,
@@ -175,8 +175,8 @@ public sealed class SwarmClientTests
     public async Task Wait_GlobalServiceWithoutASuitableNode_SaysWhy()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        ServiceSpec spec = Samples.Spec("web");
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        ServiceSpec spec = TestObjects.Spec("web");
         spec.Global = new GlobalService();
         spec.Task.Placement = new Placement { Constraints = { "node.labels.gpu==true" } };
 
@@ -192,7 +192,7 @@ public sealed class SwarmClientTests
     public async Task Wait_UpdatePaused_FailsWithItsMessage()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
         service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Paused, Message = "update paused due to no suitable node" };
         await manager.PutAsync(service);
 
@@ -206,16 +206,16 @@ public sealed class SwarmClientTests
     public async Task Wait_UpdateRolledBack_FailsWithTheErrorOfItsTask()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus
         {
             State = UpdateStatus.Types.UpdateState.RollbackCompleted, Message = "update rolled back due to failure or early termination of task bad",
         };
-        ApiTask failed = Samples.Task("bad", service, 1, TaskState.Failed, err: "command not found: /nope");
+        ApiTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "command not found: /nope");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(service);
         await manager.PutAsync(failed);
-        await manager.PutAsync(Samples.Task("good", service));
+        await manager.PutAsync(TestObjects.Task("good", service));
 
         await AssertRejectedAsync(
             SwarmErrorCode.FailedPrecondition,
@@ -228,7 +228,7 @@ public sealed class SwarmClientTests
     public async Task RollBack_GoesBackToTheSpecBefore()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
+        Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
         await manager.Client.Services.UpdateAsync(service.Id, static s => s.Replicated.Replicas = 9, Cancellation);
 
         Assert.Equal(service.Spec, (await manager.Client.Services.RollBackAsync(service.Id, Cancellation)).Spec);

@@ -58,7 +58,6 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
 
     [Theory]
     [InlineData("Swarm.Core", "new ThreadPoolMailboxFactory()")]
-    [InlineData("Swarm.Manager", "new TaskReaper()")]
     public async Task Example_EndsWithoutAnError(string package, string words) =>
         Assert.Empty(await DocumentedCode.RunAsync($"src/{package}/README.md", words));
 

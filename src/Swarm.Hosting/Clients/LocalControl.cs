@@ -8,9 +8,9 @@ using Swarm.Security;
 namespace Swarm.Hosting;
 
 /// <summary>
-/// Connects the host program with the manager in the same process. The local services of the manager receive a copy of each request
-/// object, and the caller receives a copy of each response. Nothing is serialized. Permissions, limits, deadlines and errors work as on
-/// every in-memory network.
+/// Connects the host program with the manager in the same process. The caller receives a copy of each response object.
+/// Requests are serialized, except <see cref="Rpc.InMemory.DirectRequests"/>. Permissions, limits, deadlines and errors work as on every
+/// in-memory network.
 /// </summary>
 internal sealed class LocalControl : IAsyncDisposable
 {

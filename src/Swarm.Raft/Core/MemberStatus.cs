@@ -2,7 +2,7 @@
 namespace Swarm.Raft;
 
 /// <summary>The information that a leader has about one member.</summary>
-public readonly struct MemberStatus
+public readonly record struct MemberStatus
 {
     /// <summary>Gets the id of the member.</summary>
     public ulong Id { get; internal init; }

@@ -2,7 +2,7 @@
 namespace Swarm.Raft;
 
 /// <summary>The status of a member at one moment. Immutable.</summary>
-public sealed class RaftStatus
+public sealed record RaftStatus
 {
     /// <summary>Gets the id of the member.</summary>
     public ulong Id { get; internal init; }

@@ -6,8 +6,6 @@ public sealed partial class TcpRaftTransport
 {
     private const int ChunkBytes = 256 * 1024;
 
-    // The time in which the receiver must make a snapshot durable, after its last chunk.
-    private static readonly TimeSpan SnapshotEndTimeout = TimeSpan.FromSeconds(60);
     private readonly Dictionary<ulong, CancellationTokenSource> _sending = [];
 
     /// <inheritdoc/>
@@ -69,7 +67,7 @@ public sealed partial class TcpRaftTransport
         }
         while (read > 0);
 
-        limit.CancelAfter(SnapshotEndTimeout);
+        limit.CancelAfter(Options.SnapshotEndTimeout);
         _ = await connection.ReadAsync(0, limit.Token);
     }
 

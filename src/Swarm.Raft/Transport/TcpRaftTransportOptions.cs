@@ -63,6 +63,11 @@ public sealed record TcpRaftTransportOptions
     /// </summary>
     public Action<string>? OnProblem { get; init; }
 
+    /// <summary>
+    /// Gets the maximum time that a member needs to make a received snapshot durable, after its last chunk: 60 s by default.
+    /// </summary>
+    public TimeSpan SnapshotEndTimeout { get; init; } = TimeSpan.FromSeconds(60);
+
     /// <summary>Gets the id of the history to which the log belongs; 0 if the group has none.</summary>
     internal ulong History { get; init; }
 
@@ -82,6 +87,7 @@ public sealed record TcpRaftTransportOptions
         Check(Certificate is null or { HasPrivateKey: true }, nameof(Certificate), "must contain its private key");
         Check(MaxMessageBytes is >= 2 * 1024 * 1024 and <= 1024 * 1024 * 1024, nameof(MaxMessageBytes), "must be from 2 MiB to 1 GiB");
         Check(Timeout >= TimeSpan.FromMilliseconds(100) && Timeout <= TimeSpan.FromMinutes(10), nameof(Timeout), "must be from 100 ms to 10 min");
+        Check(SnapshotEndTimeout > TimeSpan.Zero && SnapshotEndTimeout <= TimeSpan.FromDays(1), nameof(SnapshotEndTimeout), "must be from 0 to 1 day");
     }
 
     /// <summary>Gets the address for the other members; null if this member does not listen.</summary>

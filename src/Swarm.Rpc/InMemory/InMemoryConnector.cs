@@ -103,7 +103,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
         Method<TRequest, TResponse> method, string? host, CallOptions callOptions, TRequest request)
     {
         ClientCall call = Begin(method, callOptions);
-        Task<TResponse> response = SendOneAsync(call, method, request);
+        Task<TResponse> response = SendOneAsync(call, method, request, callOptions);
         return new AsyncUnaryCall<TResponse>(response, call.Headers, () => call.Status, () => call.Trailers, call.Dispose);
     }
 
@@ -111,7 +111,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
         Method<TRequest, TResponse> method, string? host, CallOptions callOptions, TRequest request)
     {
         ClientCall call = Begin(method, callOptions);
-        Post(call, method, request);
+        Post(call, method, request, callOptions);
         return new AsyncServerStreamingCall<TResponse>(
             new InboxReader<TResponse>(call.Inbox, method.ResponseMarshaller), call.Headers, () => call.Status, () => call.Trailers, call.Dispose);
     }
@@ -147,21 +147,24 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
         where TResponse : class =>
         new(link(), mailbox, options, method.FullName, callOptions);
 
-    private Task<TResponse> SendOneAsync<TRequest, TResponse>(ClientCall call, Method<TRequest, TResponse> method, TRequest request)
+    private Task<TResponse> SendOneAsync<TRequest, TResponse>(
+        ClientCall call, Method<TRequest, TResponse> method, TRequest request, CallOptions callOptions)
         where TRequest : class
         where TResponse : class
     {
-        Post(call, method, request);
+        Post(call, method, request, callOptions);
         return ReadResponseAsync(call, method.ResponseMarshaller);
     }
 
     // The window always has space for the first message, so this does not wait. If the call has already failed, its status contains the
     // error.
-    private void Post<TRequest, TResponse>(ClientCall call, Method<TRequest, TResponse> method, TRequest request)
+    private void Post<TRequest, TResponse>(
+        ClientCall call, Method<TRequest, TResponse> method, TRequest request, CallOptions callOptions)
         where TRequest : class
         where TResponse : class
     {
-        Task sent = call.WriteAsync(Packet.Of(request, method.RequestMarshaller, options.MaxMessageSize, options.PassesObjects));
+        bool asObject = options.PassesObjects && DirectRequests.IsSet(callOptions);
+        Task sent = call.WriteAsync(Packet.Of(request, method.RequestMarshaller, options.MaxMessageSize, asObject));
         _ = sent.Exception;
         call.Complete();
     }
@@ -180,7 +183,7 @@ internal sealed class InMemoryCallInvoker(InMemoryNetworkOptions options, Mailbo
     {
         public WriteOptions? WriteOptions { get; set; }
 
-        public Task WriteAsync(T message) => call.WriteAsync(Packet.Of(message, marshaller, options.MaxMessageSize, options.PassesObjects));
+        public Task WriteAsync(T message) => call.WriteAsync(Packet.Of(message, marshaller, options.MaxMessageSize, asObject: false));
 
         public Task WriteAsync(T message, CancellationToken cancellationToken)
         {

@@ -275,7 +275,7 @@ public sealed class BackupTests : IDisposable
         Assert.EndsWith($"{objects} already existed\n", again, StringComparison.Ordinal);
         string service = to.Writer.Committed.All<Service>().First().Id;
         (await to.CtlAsync("service", "rm", service)).Succeeded();
-        await to.PutAsync(Samples.Service());
+        await to.PutAsync(TestObjects.Service());
         (await to.CtlAsync("restore", Path, "--key-file", key)).FailedWith("--merge");
         string merged = (await to.CtlAsync("restore", Path, "--key-file", key, "--merge")).Succeeded().Output;
         Assert.StartsWith("1 objects restored", merged, StringComparison.Ordinal);

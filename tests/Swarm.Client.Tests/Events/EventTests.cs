@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Events;
@@ -17,7 +17,7 @@ public sealed class EventTests
     public async Task Watch_ChangesOfSeveralKinds_AreReportedInOrderWithNames()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         var open = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var options = new ObjectWatchOptions { ExistingReported = open.SetResult };
         await using IAsyncEnumerator<ClusterEvent> events =
@@ -25,8 +25,8 @@ public sealed class EventTests
         Task<bool> next = events.MoveNextAsync().AsTask();
         await open.Task.WaitAsync(Cancellation);
 
-        Service service = Samples.Service();
-        ApiTask task = Samples.Task("t1", service, state: TaskState.Starting);
+        Service service = TestObjects.Service();
+        ApiTask task = TestObjects.Task("t1", service, state: TaskState.Starting);
         task.ServiceAnnotations = service.Spec.Annotations;
         await manager.PutAsync(service);
         await manager.PutAsync(task);
@@ -58,9 +58,9 @@ public sealed class EventTests
     [InlineData(TaskState.Assigned, TaskState.Preparing, "", "", "")]
     public void Describe_StateOfATask_IsAnEventIfItMatters(TaskState before, TaskState after, string error, string action, string text)
     {
-        Service service = Samples.Service();
-        ApiTask old = Samples.Task("t1", service, state: before);
-        ApiTask now = Samples.Task("t1", service, state: after, err: error);
+        Service service = TestObjects.Service();
+        ApiTask old = TestObjects.Task("t1", service, state: before);
+        ApiTask now = TestObjects.Task("t1", service, state: after, err: error);
 
         ClusterEvent? found = Describe(old, now).SingleOrDefault();
 
@@ -70,16 +70,16 @@ public sealed class EventTests
     [Fact]
     public void Describe_FirstTaskOfAJob_HasItsNumber()
     {
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1 };
-        Service global = Samples.Service();
+        Service global = TestObjects.Service();
         global.Spec.Global = new GlobalService();
 
         Assert.Equal(["web.0", "web.node-1"], new[] { job, global }.Select(NameOfFirstTask));
 
         static string NameOfFirstTask(Service service)
         {
-            ApiTask old = Samples.Task("t1", service, slot: 0, state: TaskState.Starting);
+            ApiTask old = TestObjects.Task("t1", service, slot: 0, state: TaskState.Starting);
             old.ServiceAnnotations = service.Spec.Annotations;
             ApiTask now = old.Clone();
             now.Status.State = TaskState.Running;
@@ -90,7 +90,7 @@ public sealed class EventTests
     [Fact]
     public void Describe_Node_ReportsEachChange()
     {
-        Node old = Samples.Node("n1", "node-1");
+        Node old = TestObjects.Node("n1", "node-1");
         Node now = old.Clone();
         now.Status.State = NodeStatus.Types.State.Down;
         now.Status.Message = "heartbeat failure";
@@ -104,7 +104,7 @@ public sealed class EventTests
     [Fact]
     public void Describe_Service_ReportsTheSpecAndTheUpdate()
     {
-        Service old = Samples.Service();
+        Service old = TestObjects.Service();
         Service now = old.Clone();
         now.Spec.Replicated.Replicas = 9;
         now.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Paused, Message = "because" };

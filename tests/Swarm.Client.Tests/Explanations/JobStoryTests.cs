@@ -13,12 +13,12 @@ public sealed class JobStoryTests
     [Fact]
     public void Of_JobWithTwoTasksInASlot_SaysThatTheOlderTaskStillRuns()
     {
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
-        ApiTask[] tasks = [Samples.Created(Samples.Task("a", job), 60), Samples.Created(Samples.Task("b", job), 2)];
+        ApiTask[] tasks = [TestObjects.Created(TestObjects.Task("a", job), 60), TestObjects.Created(TestObjects.Task("b", job), 2)];
         Array.ForEach(tasks, static t => t.DesiredState = TaskState.Complete);
 
-        SlotStory slot = Assert.Single(ServiceStory.Of(job, tasks, [Samples.Node("n1", "host-n1")], TestManager.Now).Slots);
+        SlotStory slot = Assert.Single(ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now).Slots);
 
         Assert.Equal("still runs on host-n1", Assert.Single(slot.Attempts).Text);
     }
@@ -26,7 +26,7 @@ public sealed class JobStoryTests
     [Fact]
     public void Of_Job_CountsCompletedTasksOfTheCurrentRun()
     {
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 2, MaxConcurrent = 2 };
         job.JobStatus = new JobStatus
         {
@@ -34,14 +34,14 @@ public sealed class JobStoryTests
         };
         ApiTask[] tasks =
         [
-            Samples.Task("old", job, 1, TaskState.Failed, err: "exit 3"),
-            Samples.Task("a", job, 1, TaskState.Complete),
-            Samples.Task("b", job, 2),
+            TestObjects.Task("old", job, 1, TaskState.Failed, err: "exit 3"),
+            TestObjects.Task("a", job, 1, TaskState.Complete),
+            TestObjects.Task("b", job, 2),
         ];
         Array.ForEach(tasks, t => (t.DesiredState, t.JobIteration) = (TaskState.Complete, job.JobStatus.JobIteration));
         tasks[0].JobIteration = new Api.Objects.Version { Index = 2 };
 
-        ServiceStory story = ServiceStory.Of(job, tasks, [Samples.Node("n1", "host-n1")], TestManager.Now);
+        ServiceStory story = ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
 
         Assert.Equal("1 of 2 tasks have completed in run 3, and 1 task is running", story.Summary);
         Assert.Equal(["has completed on host-n1", "runs on host-n1"], story.Slots.Select(static s => s.Summary));
@@ -51,13 +51,13 @@ public sealed class JobStoryTests
     [Fact]
     public void Of_ScheduledJob_ShowsItsNextRun()
     {
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.GlobalJob = new GlobalJob();
         job.JobStatus = JobRuns.CreateWaiting(0);
         JobSchedule.Write(job.Spec.Annotations, "30 3 * * *");
         var now = new DateTimeOffset(2026, 12, 21, 4, 0, 0, TimeSpan.Zero);
 
-        ServiceStory story = ServiceStory.Of(job, [], [Samples.Node("n1", "host-n1")], now);
+        ServiceStory story = ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], now);
 
         Assert.Equal("the job has not started its first run. The next run starts at 2026-12-22 03:30:00 UTC", story.Summary);
     }
@@ -67,24 +67,24 @@ public sealed class JobStoryTests
     [InlineData(1, "the job was complete when its backup was made. Start it with \"swarmctl service update import --force\"")]
     public void Of_JobFromABackup_SaysHowToStartIt(ulong run, string expected)
     {
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.GlobalJob = new GlobalJob();
         job.Spec.Annotations.Name = "import";
         job.JobStatus = JobRuns.CreateWaiting(run);
-        Assert.Equal(expected, ServiceStory.Of(job, [], [Samples.Node("n1", "host-n1")], TestManager.Now).Summary);
+        Assert.Equal(expected, ServiceStory.Of(job, [], [TestObjects.Node("n1", "host-n1")], TestManager.Now).Summary);
     }
 
     [Fact]
     public void Of_JobMovedItsFirstTaskToAnotherNode_IsOneSlot()
     {
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(TestManager.Now));
-        ApiTask failed = Samples.Ended(Samples.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
-        ApiTask next = Samples.Created(Samples.Task("b", job, 0, node: "n2"), 2);
-        ApiTask earlierRun = Samples.Ended(Samples.Task("old", job, 0, TaskState.Complete), 90);
+        ApiTask failed = TestObjects.Ended(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
+        ApiTask next = TestObjects.Created(TestObjects.Task("b", job, 0, node: "n2"), 2);
+        ApiTask earlierRun = TestObjects.Ended(TestObjects.Task("old", job, 0, TaskState.Complete), 90);
         (failed.JobIteration, next.JobIteration) = (job.JobStatus.JobIteration, job.JobStatus.JobIteration);
-        Node[] nodes = [Samples.Node("n1", "host-n1"), Samples.Node("n2", "host-n2")];
+        Node[] nodes = [TestObjects.Node("n1", "host-n1"), TestObjects.Node("n2", "host-n2")];
 
         SlotStory slot = Assert.Single(ServiceStory.Of(job, [earlierRun, failed, next], nodes, TestManager.Now).Slots);
 

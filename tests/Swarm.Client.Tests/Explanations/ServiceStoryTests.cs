@@ -19,19 +19,19 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_NoNodeFits_ShowsTheReasonOfEachNodeWithAmounts()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Resources = Reserve(8 * GiB, 1.5m);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.labels.disk==ssd" } };
         Node drained = CreateNode("n3", 16 * GiB);
         drained.Spec.Availability = NodeSpec.Types.Availability.Drain;
         Node slow = CreateNode("n4", 16 * GiB);
         slow.Spec.Annotations = new Annotations { Labels = { ["disk"] = "hdd" } };
-        Service other = new() { Id = "s2", Spec = Samples.Spec("other") };
+        Service other = new() { Id = "s2", Spec = TestObjects.Spec("other") };
         other.Spec.Task.Resources = Reserve(1 * GiB, 1);
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         ServiceStory story = ServiceStory.Of(
-            service, [waiting, Samples.Task("o", other)], [CreateNode("n1", 4 * GiB), CreateNode("n2", 16 * GiB), drained, slow], _now);
+            service, [waiting, TestObjects.Task("o", other)], [CreateNode("n1", 4 * GiB), CreateNode("n2", 16 * GiB), drained, slow], _now);
 
         SlotStory slot = Assert.Single(story.Slots);
         Assert.Equal("0 of 1 task is running", story.Summary);
@@ -62,12 +62,12 @@ public sealed class ServiceStoryTests
     [InlineData("node.rol==worker", "Correct the key node.rol")]
     public void Of_ConstraintNotMet_AdvisesWhatHelpsForItsKind(string constraint, string advice)
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { Constraints = { constraint } };
         Node manager = CreateNode("n1", GiB);
         manager.Role = NodeRole.Manager;
         manager.Spec.Annotations = new Annotations { Labels = { ["disk"] = "hdd" } };
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [manager], _now).Slots);
 
@@ -78,9 +78,9 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_OnlyManagerNeeded_AdvisesToPromoteANode()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.role==manager" } };
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -93,10 +93,10 @@ public sealed class ServiceStoryTests
     [InlineData(TaskState.Failed, "starting container failed: exec: \"serve\": executable file not found in $PATH")]
     public void Of_TaskNeverStarted_DoesNotAdviseToReadItsOutput(TaskState state, string error)
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask failed = Samples.Ended(Samples.Task("a", service, state: state, err: error), 60);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask failed = TestObjects.Ended(TestObjects.Task("a", service, state: state, err: error), 60);
         failed.Status.Container = new ContainerStatus { ContainerId = "c" };
-        ApiTask next = Samples.Created(Samples.Task("b", service, state: TaskState.Preparing), 2);
+        ApiTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -110,12 +110,12 @@ public sealed class ServiceStoryTests
     [InlineData(UpdateConfig.Types.UpdateOrder.StopFirst, false)]
     public void Of_NewTaskNeedsThePlaceOfTheOldTask_AdvisesToStopTheOldTaskFirst(UpdateConfig.Types.UpdateOrder order, bool isAdvised)
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { MaxReplicas = 1 };
         service.Spec.Update = new UpdateConfig { Order = order };
         service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating };
-        ApiTask old = Samples.Created(Samples.Task("a", service), 60);
-        ApiTask next = Samples.Created(Samples.Task("b", service, 1, TaskState.Pending, node: ""), 2);
+        ApiTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
+        ApiTask next = TestObjects.Created(TestObjects.Task("b", service, 1, TaskState.Pending, node: ""), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [old, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -129,11 +129,11 @@ public sealed class ServiceStoryTests
     [InlineData("manifest unknown", "Push the image")]
     public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(string error, string advice)
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask failed = Samples.Ended(Samples.Task(
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask failed = TestObjects.Ended(TestObjects.Task(
             "a", service, state: TaskState.Rejected, err: $"image web:1 does not exist on this node and cannot be pulled: {error}"), 60);
         failed.ServiceAnnotations = service.Spec.Annotations;
-        ApiTask next = Samples.Created(Samples.Task("b", service, state: TaskState.Preparing), 2);
+        ApiTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -146,8 +146,8 @@ public sealed class ServiceStoryTests
     [InlineData(TaskState.Running, TaskState.Shutdown, "must stop on host-n1, and has not ended yet: the disk is full")]
     public void Of_NodeRepeatsAStep_ShowsItsError(TaskState state, TaskState desired, string summary)
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask task = Samples.Task("a", service, state: state, err: NodeProblems.WaitingPrefix + "the disk is full");
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask task = TestObjects.Task("a", service, state: state, err: NodeProblems.WaitingPrefix + "the disk is full");
         task.DesiredState = desired;
 
         Assert.Equal(summary, Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots).Summary);
@@ -157,12 +157,12 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_OnlyNodeWithTheLabelIsDown_AdvisesToBringItBack()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.labels.db==true" } };
         Node down = CreateNode("n1", GiB);
         down.Spec.Annotations = new Annotations { Labels = { ["db"] = "true" } };
         down.Status = new NodeStatus { State = NodeStatus.Types.State.Down };
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [down, CreateNode("n2", GiB), CreateNode("n3", GiB)], _now).Slots);
 
@@ -173,13 +173,13 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_MachineWithTheLabelJoinedAgain_AdvisesToAddTheLabel()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.labels.db==true" } };
         Node former = CreateNode("n1", GiB), next = CreateNode("n2", GiB);
         former.Spec.Annotations = new Annotations { Labels = { ["db"] = "true" } };
         former.Status = new NodeStatus { State = NodeStatus.Types.State.Down };
         next.Description.Hostname = former.Description.Hostname;
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [former, next], _now).Slots);
 
@@ -190,7 +190,7 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_OnlyNodeWithTheLabelHasNotDescribedItself_AdvisesToWait()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Resources = Reserve(GiB, 0.05m);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.labels.db==true", "node.platform.os==linux" } };
         Node returning = CreateNode("n1", GiB);
@@ -198,7 +198,7 @@ public sealed class ServiceStoryTests
         returning.Description = new NodeDescription { Hostname = "host-n1" };
         Node other = CreateNode("n2", GiB);
         other.Description = new NodeDescription { Hostname = "host-n2" };
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots);
 
@@ -210,7 +210,7 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_PortAndGenericResources_AreNamed()
     {
-        Service service = Samples.Service(replicas: 2);
+        Service service = TestObjects.Service(replicas: 2);
         service.Spec.Task.Resources = new ResourceRequirements
         {
             Reservations = new Resources { Generic = { new GenericResource { DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 } } } },
@@ -218,9 +218,9 @@ public sealed class ServiceStoryTests
         Node withGpu = CreateNode("n2", GiB);
         withGpu.Description.Resources.Generic.Add(new GenericResource { DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 } });
         var port = new PortConfig { PublishedPort = 8080, TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host };
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
         waiting.Endpoint = new Endpoint { Ports = { port } };
-        ApiTask other = Samples.Task("o", new Service { Id = "s2", Spec = Samples.Spec("other") }, node: "n2");
+        ApiTask other = TestObjects.Task("o", new Service { Id = "s2", Spec = TestObjects.Spec("other") }, node: "n2");
         other.Endpoint = new Endpoint { Ports = { port } };
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting, other], [CreateNode("n1", GiB), withGpu], _now).Slots);
@@ -231,8 +231,8 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_NodeThatCannotConnectTasks_ShowsWhatIsMissingThere()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, node: "");
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
         waiting.Networks.Add(new NetworkAttachment
         {
             Network = new Network { Id = "net1", DriverState = new Driver { Name = "overlay" } }, Addresses = { "10.0.1.3/24" },
@@ -253,13 +253,13 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_PublishedPortOfAnotherProgram_NamesTheNodeAndTheReason()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Endpoint = new Endpoint { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 8080 } } };
         Node[] nodes = [CreateNode("n1", GiB), CreateNode("n2", GiB)];
         Array.ForEach(nodes, static n => n.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } });
         nodes[1].Description.Engine.Labels[UnpublishedPorts.LabelOf(8080, "tcp")] = "another program uses it. Stop that program";
 
-        ServiceStory story = ServiceStory.Of(service, [Samples.Task("a", service)], nodes, _now);
+        ServiceStory story = ServiceStory.Of(service, [TestObjects.Task("a", service)], nodes, _now);
 
         Assert.Equal(
             "port 8080/tcp is not published on host-n2: another program uses it. Stop that program", Assert.Single(story.PortProblems));
@@ -269,14 +269,14 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_NodeWhoseNetworksDoNotWork_SaysWhatTheNodeReports()
     {
-        Service service = Samples.Service(replicas: 2);
+        Service service = TestObjects.Service(replicas: 2);
         Node[] nodes = [CreateNode("n1", GiB), CreateNode("n2", GiB), CreateNode("n3", GiB)];
         Array.ForEach(nodes, static n => n.Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe("overlay") } });
         nodes[1].Description.Engine.Labels[NetworkDrivers.ProblemLabel] = "this kernel does not support ESP";
         nodes[2].Description.Engine.Labels[NodeProblems.Label] = "the disk is full";
 
         ServiceStory story = ServiceStory.Of(
-            service, [Samples.Task("a", service, 1, node: "n1"), Samples.Task("b", service, 2, node: "n2")], nodes, _now);
+            service, [TestObjects.Task("a", service, 1, node: "n1"), TestObjects.Task("b", service, 2, node: "n2")], nodes, _now);
 
         Assert.Equal("on host-n2, this kernel does not support ESP", Assert.Single(story.NodeProblems));
     }
@@ -284,8 +284,8 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_NodesWouldFitButTheManagerHasAnotherReason_ShowsThatReason()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask waiting = Samples.Task("a", service, 1, TaskState.Pending, "", "no suitable node (no licence on 1 node)");
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, "", "no suitable node (no licence on 1 node)");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -296,11 +296,11 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_RepeatedFailures_AreOneAttempt()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         ApiTask[] failed = Array.ConvertAll(
-            ["a", "b", "c"], (string id) => Samples.Ended(Samples.Task(id, service, state: TaskState.Failed, err: "exit 3"), 60));
+            ["a", "b", "c"], (string id) => TestObjects.Ended(TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3"), 60));
         Array.ForEach(failed, static t => t.Status.Container = new ContainerStatus { ExitCode = 3 });
-        ApiTask next = Samples.Created(Samples.Task("d", service, state: TaskState.Starting), 2);
+        ApiTask next = TestObjects.Created(TestObjects.Task("d", service, state: TaskState.Starting), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [.. failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -312,8 +312,8 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_ManyRestartsInARow_IsACrashLoop()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask task = Samples.Task("a", service);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask task = TestObjects.Task("a", service);
         task.Annotations = new Annotations { Labels = { [RestartBackoff.RestartsLabel] = "5" } };
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots);
@@ -324,11 +324,11 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_TaskIsNotRestarted_ShowsTheSetting()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Restart = new RestartPolicy { Condition = Condition.None };
 
         SlotStory slot = Assert.Single(ServiceStory.Of(
-            service, [Samples.Ended(Samples.Task("a", service, state: TaskState.Failed, err: "exit 3"), 60)], [CreateNode("n1", GiB)], _now).Slots);
+            service, [TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Failed, err: "exit 3"), 60)], [CreateNode("n1", GiB)], _now).Slots);
 
         Assert.Equal(SlotCondition.Stopped, slot.Condition);
         Assert.Equal("failed on host-n1, and is not restarted, because its restart condition is 'none': exit 3", slot.Summary);
@@ -340,8 +340,8 @@ public sealed class ServiceStoryTests
     [InlineData(1, "", "is prepared on host-n1, and starts when the previous task has stopped")]
     public void Of_PreparedTask_ShowsWhatItWaitsFor(int others, string after, string summary)
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask task = Samples.Created(Samples.Task("b", service, state: TaskState.Ready), 2);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask task = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Ready), 2);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations();
         if (after.Length > 0)
@@ -349,7 +349,7 @@ public sealed class ServiceStoryTests
             task.Annotations.Labels[StartOrder.Label] = after;
         }
 
-        ApiTask old = Samples.Created(Samples.Task("a", service), 60);
+        ApiTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
         old.DesiredState = TaskState.Shutdown;
 
         SlotStory slot = Assert.Single(ServiceStory.Of(
@@ -362,11 +362,11 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_WaitsForAJobThatFailedForGood_SaysHowToRunItAgain()
     {
-        Service job = new() { Id = "s2", Spec = Samples.Spec("import") };
+        Service job = new() { Id = "s2", Spec = TestObjects.Spec("import") };
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.Spec.Task.Restart = new RestartPolicy { Condition = Condition.None };
         job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(_now));
-        ApiTask failed = Samples.Ended(Samples.Task("j", job, 0, TaskState.Failed, err: "exit 3"), 60);
+        ApiTask failed = TestObjects.Ended(TestObjects.Task("j", job, 0, TaskState.Failed, err: "exit 3"), 60);
         failed.JobIteration = job.JobStatus.JobIteration;
 
         SlotStory slot = ExplainWaiting("import", [job], [failed]);
@@ -384,7 +384,7 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_WaitsForAServiceWithoutTasks_SaysWhatIsMissing()
     {
-        Service database = new() { Id = "s2", Spec = Samples.Spec("database", replicas: 0) };
+        Service database = new() { Id = "s2", Spec = TestObjects.Spec("database", replicas: 0) };
 
         Assert.EndsWith("it waits for service database, which has 0 replicas", ExplainWaiting("database", [database], []).Summary, StringComparison.Ordinal);
         Assert.EndsWith("it waits for service cache, which does not exist", ExplainWaiting("cache", [database], []).Summary, StringComparison.Ordinal);
@@ -393,29 +393,29 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_UpdateWasRolledBack_DoesNotAdviseAnotherRollback()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackCompleted };
 
-        string advice = ServiceStory.Of(service, [Samples.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
+        string advice = ServiceStory.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
 
         Assert.Equal(
             "Show the failed change with \"swarmctl service diff web\", and correct it with \"swarmctl service update web\"", advice);
         service.UpdateStatus.State = UpdateStatus.Types.UpdateState.Paused;
-        service.PreviousSpec = Samples.Spec("web");
-        advice = ServiceStory.Of(service, [Samples.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
+        service.PreviousSpec = TestObjects.Spec("web");
+        advice = ServiceStory.Of(service, [TestObjects.Task("a", service)], [CreateNode("n1", GiB)], _now).Advice;
         Assert.Contains("swarmctl service rollback web", advice, StringComparison.Ordinal);
     }
 
     [Fact]
     public void Of_GlobalService_ShowsNodesWithoutATask()
     {
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
         service.Spec.Global = new GlobalService();
         service.Spec.Task.Placement = new Placement { Constraints = { "node.labels.disk==ssd" } };
         Node fast = CreateNode("n1", GiB);
         fast.Spec.Annotations = new Annotations { Labels = { ["disk"] = "ssd" } };
 
-        ServiceStory story = ServiceStory.Of(service, [Samples.Task("a", service, 0)], [fast, CreateNode("n2", GiB)], _now);
+        ServiceStory story = ServiceStory.Of(service, [TestObjects.Task("a", service, 0)], [fast, CreateNode("n2", GiB)], _now);
 
         Assert.Equal("web.host-n1", Assert.Single(story.Slots).Name);
         Assert.Equal("does not meet node.labels.disk==ssd", Assert.Single(story.MissingNodes).Text);
@@ -424,11 +424,11 @@ public sealed class ServiceStoryTests
     [Fact]
     public void Of_SlotOfAServiceThatWasScaledDown_IsLeftOut()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
 
         ServiceStory story = ServiceStory.Of(
             service,
-            [Samples.Task("a", service), Samples.Ended(Samples.Task("b", service, 2, TaskState.Shutdown), 60)],
+            [TestObjects.Task("a", service), TestObjects.Ended(TestObjects.Task("b", service, 2, TaskState.Shutdown), 60)],
             [CreateNode("n1", GiB)],
             _now);
 
@@ -438,9 +438,9 @@ public sealed class ServiceStoryTests
     [Fact]
     public void OfTask_EarlierTask_ExplainsTheCompleteSlot()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask old = Samples.Ended(Samples.Task("a", service, state: TaskState.Rejected, err: "no such image"), 60);
-        ApiTask current = Samples.Created(Samples.Task("b", service), 2);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask old = TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Rejected, err: "no such image"), 60);
+        ApiTask current = TestObjects.Created(TestObjects.Task("b", service), 2);
 
         SlotStory story = ServiceStory.OfTask(old, service, [old, current], [CreateNode("n1", GiB)], _now);
 
@@ -451,8 +451,8 @@ public sealed class ServiceStoryTests
     // Explains a prepared task that must wait for another service.
     private static SlotStory ExplainWaiting(string after, Service[] services, ApiTask[] tasks)
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask task = Samples.Created(Samples.Task("w", service, state: TaskState.Ready), 2);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask task = TestObjects.Created(TestObjects.Task("w", service, state: TaskState.Ready), 2);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = after } };
         return Assert.Single(
@@ -466,7 +466,7 @@ public sealed class ServiceStoryTests
 
     private static Node CreateNode(string id, long bytes)
     {
-        Node node = Samples.Node(id, "host-" + id);
+        Node node = TestObjects.Node(id, "host-" + id);
         node.Description.Resources = new Resources { MemoryBytes = bytes, NanoCpus = 2_000_000_000 };
         return node;
     }

@@ -240,7 +240,7 @@ public sealed class NetworkDiagnosisTests
     public void Create_TaskWaitsForAnAddress_GivesTheReasonOfTheManagers()
     {
         NetworkSnapshot state = Create(1);
-        Api.Objects.Task waiting = Samples.Task("t9", state.Services[0], 9, TaskState.New, node: "");
+        Api.Objects.Task waiting = TestObjects.Task("t9", state.Services[0], 9, TaskState.New, node: "");
         waiting.Status.Message = "the network front has no free address";
 
         NetworkProblem problem = Assert.Single(Diagnose(state with { Tasks = [.. state.Tasks, waiting] }, node => []).Problems);

@@ -26,7 +26,7 @@ internal static class NetworkedCluster
 
     public static NetworkSnapshot Create(int nodes)
     {
-        Service web = Samples.Service();
+        Service web = TestObjects.Service();
         web.Endpoint = new Endpoint
         {
             Ports = { new PortConfig { TargetPort = 80, PublishedPort = 30000 } },
@@ -71,7 +71,7 @@ internal static class NetworkedCluster
 
     private static Node Node(int number)
     {
-        Node node = Samples.Node($"n{number}", $"node-{number}");
+        Node node = TestObjects.Node($"n{number}", $"node-{number}");
         node.Status.Addr = $"192.0.2.{number}";
         node.Description.Engine = new EngineDescription
         {
@@ -87,7 +87,7 @@ internal static class NetworkedCluster
 
     private static ApiTask Task(Service service, int node)
     {
-        ApiTask task = Samples.Task($"t{node}", service, (ulong)node, node: $"n{node}");
+        ApiTask task = TestObjects.Task($"t{node}", service, (ulong)node, node: $"n{node}");
         task.ServiceAnnotations = service.Spec.Annotations;
         task.Networks.Add(new NetworkAttachment { Network = Front, Addresses = { TaskAddress(node) + "/24" } });
         return task;

@@ -9,7 +9,7 @@ namespace Swarm.Client.Tests;
 
 public sealed class JobRunProgressTests
 {
-    private readonly Service _job = Samples.Service();
+    private readonly Service _job = TestObjects.Service();
 
     public JobRunProgressTests()
     {
@@ -82,7 +82,7 @@ public sealed class JobRunProgressTests
 
     private ApiTask Task(string id, ulong slot, TaskState state)
     {
-        ApiTask task = Samples.Task(id, _job, slot, state);
+        ApiTask task = TestObjects.Task(id, _job, slot, state);
         task.DesiredState = TaskState.Complete;
         task.JobIteration = _job.JobStatus.JobIteration;
         return task;

@@ -19,7 +19,7 @@ public sealed class ServiceHandleTests
         await using TestManager manager = await TestManager.StartAsync();
 
         ServiceHandle web = await manager.Client.Services.CreateAsync(Specs.Service.Replicated("web").Image("nginx:alpine"), Cancellation);
-        await manager.PutAsync(Samples.Task("a", web));
+        await manager.PutAsync(TestObjects.Task("a", web));
 
         Assert.Equal(manager.Writer.Committed.Get<Service>(web.Id), web.Service);
         Assert.Equal(ServicePhase.Converged, (await web.WaitAsync(cancellationToken: Cancellation)).Phase);
@@ -34,7 +34,7 @@ public sealed class ServiceHandleTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ServiceOperations services = manager.Client.Services;
-        ServiceHandle web = await services.CreateAsync(Samples.Spec("web"), Cancellation);
+        ServiceHandle web = await services.CreateAsync(TestObjects.Spec("web"), Cancellation);
 
         await services.UpdateAsync("web", static spec => spec.Replicated.Replicas = 0, Cancellation);
         Assert.Equal(0UL, (await services.GetHandleAsync("web", Cancellation)).Spec.Replicated.Replicas);
@@ -51,7 +51,7 @@ public sealed class ServiceHandleTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ServiceOperations services = new SwarmClient(manager.Invoker.Intercept(new SwarmKitInterceptor()), manager.Time).Services;
-        ServiceSpec spec = Samples.Spec("web");
+        ServiceSpec spec = TestObjects.Spec("web");
         spec.Task.Container.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = "old" };
         await services.CreateAsync(spec, Cancellation);
         await services.UpdateAsync(
@@ -96,9 +96,9 @@ public sealed class ServiceHandleTests
     public async Task Remove_WaitsUntilNoTaskRuns()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ServiceHandle web = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
-        await manager.PutAsync(Samples.Task("ended", web, 1, TaskState.Shutdown));
-        await manager.PutAsync(Samples.Task("never-assigned", web, 2, TaskState.Pending, node: ""));
+        ServiceHandle web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        await manager.PutAsync(TestObjects.Task("ended", web, 1, TaskState.Shutdown));
+        await manager.PutAsync(TestObjects.Task("never-assigned", web, 2, TaskState.Pending, node: ""));
 
         await web.RemoveAsync(cancellationToken: Cancellation);
 
@@ -109,8 +109,8 @@ public sealed class ServiceHandleTests
     public async Task Remove_TaskStillRuns_FailsWithItsNode()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ServiceHandle web = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
-        ApiTask task = Samples.Task("a", web);
+        ServiceHandle web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        ApiTask task = TestObjects.Task("a", web);
         task.ServiceAnnotations = web.Spec.Annotations;
         await manager.PutAsync(task);
 

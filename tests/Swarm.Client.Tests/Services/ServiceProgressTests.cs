@@ -12,9 +12,9 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_AllRun_IsConverged()
     {
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
 
-        ServiceProgress progress = ServiceProgress.Of(service, [Samples.Task("a", service), Samples.Task("b", service, 2)]);
+        ServiceProgress progress = ServiceProgress.Of(service, [TestObjects.Task("a", service), TestObjects.Task("b", service, 2)]);
 
         Assert.Equal(new ServiceProgress("s1", "web", 2, 2, 2, ServicePhase.Converged, ""), progress);
     }
@@ -22,10 +22,10 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_OneWaits_SaysWhy()
     {
-        Service service = Samples.Service();
-        ApiTask waiting = Samples.Task("b", service, 2, TaskState.Pending, "", "no suitable node (insufficient resources on 2 nodes)");
+        Service service = TestObjects.Service();
+        ApiTask waiting = TestObjects.Task("b", service, 2, TaskState.Pending, "", "no suitable node (insufficient resources on 2 nodes)");
 
-        ServiceProgress progress = ServiceProgress.Of(service, [Samples.Task("a", service), waiting]);
+        ServiceProgress progress = ServiceProgress.Of(service, [TestObjects.Task("a", service), waiting]);
 
         Assert.Equal(ServicePhase.Converging, progress.Phase);
         Assert.Equal(1UL, progress.Running);
@@ -35,8 +35,8 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_NothingWaits_TellsTheLastFailure()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask failed = Samples.Task("a", service, 1, TaskState.Failed, err: "exit 3");
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask failed = TestObjects.Task("a", service, 1, TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
 
         Assert.Equal("web.1: exit 3", ServiceProgress.Of(service, [failed]).Reason);
@@ -45,10 +45,10 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_TasksOfAnOlderSpec_DoNotCount()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask old = Samples.Task("a", service);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask old = TestObjects.Task("a", service);
         old.SpecVersion = new Version { Index = 4 };
-        old.Spec = Samples.Process("/bin/x");
+        old.Spec = TestObjects.Process("/bin/x");
 
         Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(service, [old]).Phase);
 
@@ -59,9 +59,9 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_TooMany_IsNotConverged()
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
 
-        Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(service, [Samples.Task("a", service), Samples.Task("b", service)]).Phase);
+        Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(service, [TestObjects.Task("a", service), TestObjects.Task("b", service)]).Phase);
     }
 
     [Theory]
@@ -73,20 +73,20 @@ public sealed class ServiceProgressTests
     [InlineData(UpdateStatus.Types.UpdateState.RollbackCompleted, ServicePhase.RolledBack)]
     public void Of_Update_DecidesThePhase(UpdateStatus.Types.UpdateState state, ServicePhase phase)
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus { State = state, Message = "because" };
 
-        Assert.Equal(phase, ServiceProgress.Of(service, [Samples.Task("a", service)]).Phase);
+        Assert.Equal(phase, ServiceProgress.Of(service, [TestObjects.Task("a", service)]).Phase);
     }
 
     [Fact]
     public void Of_RollbackThatAUserRequested_IsConverged()
     {
-        Service service = Samples.Service(replicas: 1);
-        service.PreviousSpec = Samples.Spec("web", replicas: 3);
+        Service service = TestObjects.Service(replicas: 1);
+        service.PreviousSpec = TestObjects.Spec("web", replicas: 3);
         service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.RollbackCompleted, Message = "rollback completed" };
 
-        Assert.Equal(ServicePhase.Converged, ServiceProgress.Of(service, [Samples.Task("a", service)]).Phase);
+        Assert.Equal(ServicePhase.Converged, ServiceProgress.Of(service, [TestObjects.Task("a", service)]).Phase);
     }
 
     [Theory]
@@ -98,13 +98,13 @@ public sealed class ServiceProgressTests
     public void Of_FailedUpdate_ContainsTheErrorOfTheFailedTask(
         UpdateStatus.Types.UpdateState state, string message, ServicePhase phase, string reason)
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus { State = state, Message = message + " due to failure or early termination of task bad" };
-        ApiTask failed = Samples.Task("bad", service, 1, TaskState.Failed, err: "exit 3");
+        ApiTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
         failed.SpecVersion = new Version { Index = 7 };
 
-        ServiceProgress progress = ServiceProgress.Of(service, [failed, Samples.Task("a", service)]);
+        ServiceProgress progress = ServiceProgress.Of(service, [failed, TestObjects.Task("a", service)]);
 
         Assert.Equal((phase, reason), (progress.Phase, progress.Reason));
     }
@@ -112,12 +112,12 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_OldTasksOfAFailedUpdate_CountAsRunningButNotAsUpdated()
     {
-        Service service = Samples.Service(replicas: 2);
-        ApiTask old = Samples.Task("a", service);
+        Service service = TestObjects.Service(replicas: 2);
+        ApiTask old = TestObjects.Task("a", service);
         old.SpecVersion = new Version { Index = 4 };
-        old.Spec = Samples.Process("/bin/x");
+        old.Spec = TestObjects.Process("/bin/x");
 
-        ServiceProgress progress = ServiceProgress.Of(service, [old, Samples.Task("b", service, 2, TaskState.Starting)]);
+        ServiceProgress progress = ServiceProgress.Of(service, [old, TestObjects.Task("b", service, 2, TaskState.Starting)]);
 
         Assert.Equal((1UL, 0UL), (progress.Running, progress.Updated));
     }
@@ -125,13 +125,13 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_ErrorOfAnOlderSpec_IsNotTheReason()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask failed = Samples.Task("a", service, 1, TaskState.Failed, err: "exit 3");
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask failed = TestObjects.Task("a", service, 1, TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
         failed.SpecVersion = new Version { Index = 4 };
-        failed.Spec = Samples.Process("/bin/x");
+        failed.Spec = TestObjects.Process("/bin/x");
 
-        Assert.Equal("", ServiceProgress.Of(service, [failed, Samples.Task("b", service, 1, TaskState.Starting)]).Reason);
+        Assert.Equal("", ServiceProgress.Of(service, [failed, TestObjects.Task("b", service, 1, TaskState.Starting)]).Reason);
     }
 
     [Theory]
@@ -139,9 +139,9 @@ public sealed class ServiceProgressTests
     [InlineData(3, "")]
     public void Of_RestartsAreUsedUp_IsStopped(ulong max, string reason)
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any, MaxAttempts = max };
-        ApiTask[] tasks = [.. new[] { "a", "b", "c" }.Select(id => Samples.Task(id, service, 1, TaskState.Failed, err: "exit 3"))];
+        ApiTask[] tasks = [.. new[] { "a", "b", "c" }.Select(id => TestObjects.Task(id, service, 1, TaskState.Failed, err: "exit 3"))];
         Array.ForEach(tasks, static t => t.DesiredState = TaskState.Shutdown);
 
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
@@ -156,9 +156,9 @@ public sealed class ServiceProgressTests
     [InlineData(RestartPolicy.Types.RestartCondition.Any, ServicePhase.Converging)]
     public void Of_TaskCompleted_IsConvergedIfItIsNotRestarted(RestartPolicy.Types.RestartCondition condition, ServicePhase phase)
     {
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Restart = new RestartPolicy { Condition = condition };
-        ApiTask completed = Samples.Task("a", service, 1, TaskState.Complete);
+        ApiTask completed = TestObjects.Task("a", service, 1, TaskState.Complete);
         completed.DesiredState = TaskState.Shutdown;
 
         Assert.Equal(phase, ServiceProgress.Of(service, [completed]).Phase);
@@ -167,10 +167,10 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_WorkThatEndsAtOnce_SaysWhyItDoesNotConverge()
     {
-        Service service = Samples.Service(replicas: 1);
-        ApiTask ended = Samples.Task("a", service, 1, TaskState.Complete);
+        Service service = TestObjects.Service(replicas: 1);
+        ApiTask ended = TestObjects.Task("a", service, 1, TaskState.Complete);
         ended.DesiredState = TaskState.Shutdown;
-        ApiTask next = Samples.Task("b", service, 1, TaskState.Ready);
+        ApiTask next = TestObjects.Task("b", service, 1, TaskState.Ready);
         const string Reason = "web.1: the work ended without an error, but the tasks of a service must not end";
 
         Assert.Equal(Reason, ServiceProgress.Of(service, [ended]).Reason);
@@ -180,17 +180,17 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Of_Global_CountsTheNodesItIsOn()
     {
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
         service.Spec.Global = new GlobalService();
 
         Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(service, []).Phase);
-        Assert.Equal(ServicePhase.Converged, ServiceProgress.Of(service, [Samples.Task("a", service, 0)]).Phase);
+        Assert.Equal(ServicePhase.Converged, ServiceProgress.Of(service, [TestObjects.Task("a", service, 0)]).Phase);
     }
 
     [Fact]
     public void Reason_OfATaskThatWaitsForAService_NamesTheService()
     {
-        ApiTask task = Samples.Task("a", Samples.Service(), 1, TaskState.Ready);
+        ApiTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Ready);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = "database" } };
         Assert.Equal("starts after database", TaskReasons.Of(task));
@@ -204,7 +204,7 @@ public sealed class ServiceProgressTests
     [InlineData("waiting for something new", "waiting for something new")]
     public void Reason_OfAWaitingTask_LeavesOutTheUsual(string message, string reason)
     {
-        ApiTask task = Samples.Task("a", Samples.Service(), 1, TaskState.Pending);
+        ApiTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Pending);
         task.Status.Message = message;
 
         Assert.Equal(reason, TaskReasons.Of(task));

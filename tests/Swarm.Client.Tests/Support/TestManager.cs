@@ -8,7 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 using Swarm.Security;
 using Swarm.Store;
 
@@ -112,7 +112,7 @@ internal sealed class TestManager : IAsyncDisposable
         for (int i = 0; !condition(); i++)
         {
             Assert.True(watch.Elapsed < TestLimits.Hang, $"{i} services were created, but this did not happen: {text}");
-            await Client.Services.CreateAsync(Samples.Spec($"next-{i}"), TestContext.Current.CancellationToken);
+            await Client.Services.CreateAsync(TestObjects.Spec($"next-{i}"), TestContext.Current.CancellationToken);
             await timer.WaitForNextTickAsync(TestContext.Current.CancellationToken);
         }
     }

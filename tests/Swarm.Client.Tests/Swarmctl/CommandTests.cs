@@ -79,11 +79,11 @@ public sealed class CommandTests
     public async Task Node_LsDrainUpdateInspectRm()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Node node = Samples.Node("n1", "node-1");
+        Node node = TestObjects.Node("n1", "node-1");
         node.ManagerStatus =
             new ManagerStatus { Leader = true, Reachability = RaftMemberStatus.Types.Reachability.Reachable, Addr = "0.0.0.0:4242" };
         await manager.PutAsync(node);
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
 
         (await manager.CtlAsync("node", "drain", "node-2")).Succeeded();
         (await manager.CtlAsync("node", "update", "node-2", "--label", "foo=bar")).Succeeded();
@@ -114,7 +114,7 @@ public sealed class CommandTests
     public async Task Node_ThatCannotVoteYet_IsJoining()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Node node = Samples.Node("n1", "node-1");
+        Node node = TestObjects.Node("n1", "node-1");
         node.Spec.DesiredRole = NodeRole.Manager;
         node.ManagerStatus = new ManagerStatus { Reachability = RaftMemberStatus.Types.Reachability.Unknown, Addr = "10.0.0.1:4242" };
         await manager.PutAsync(node);

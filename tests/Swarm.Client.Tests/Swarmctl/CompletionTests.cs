@@ -27,11 +27,11 @@ public sealed class CompletionTests
     public async Task Complete_Words_AreThoseThatCanFollow(string expected, params string[] words)
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.Client.Services.CreateAsync(Samples.Spec("web"), TestContext.Current.CancellationToken);
-        await manager.Client.Services.CreateAsync(Samples.Spec("web-2"), TestContext.Current.CancellationToken);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Task("t1", Samples.Service()));
-        await manager.PutAsync(Samples.Task("t2", Samples.Service(), state: TaskState.Failed));
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), TestContext.Current.CancellationToken);
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("web-2"), TestContext.Current.CancellationToken);
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Task("t1", TestObjects.Service()));
+        await manager.PutAsync(TestObjects.Task("t2", TestObjects.Service(), state: TaskState.Failed));
 
         CtlResult result = await manager.CtlAsync(["__complete", "--", .. words]);
 

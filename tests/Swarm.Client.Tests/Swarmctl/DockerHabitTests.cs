@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
@@ -97,8 +97,8 @@ public sealed class DockerHabitTests : IDisposable
     public async Task Node_SeveralNames_ChangeAll()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
 
         (await manager.CtlAsync("node", "drain", "node-1", "node-2")).Succeeded();
 
@@ -110,10 +110,10 @@ public sealed class DockerHabitTests : IDisposable
     public async Task Node_Self_IsTheNodeOfTheManager()
     {
         await using TestManager manager = await TestManager.StartAsync(others: [Api.Ext.Peer.BindService(new FakePeer("n2"))]);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
-        await manager.PutAsync(Samples.Task("t1", Samples.Service(), node: "n1"));
-        await manager.PutAsync(Samples.Task("t2", Samples.Service(), node: "n2"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
+        await manager.PutAsync(TestObjects.Task("t1", TestObjects.Service(), node: "n1"));
+        await manager.PutAsync(TestObjects.Task("t2", TestObjects.Service(), node: "n2"));
 
         Assert.Equal("n2\n", (await manager.CtlAsync("node", "inspect", "self", "-f", "{{.ID}}")).Succeeded().Output);
         Assert.Equal("t2\n", (await manager.CtlAsync("node", "ps", "self", "-q")).Succeeded().Output);
@@ -137,9 +137,9 @@ public sealed class DockerHabitTests : IDisposable
         await using TestManager manager = await TestManager.StartAsync();
         foreach (string name in new[] { "api", "db", "web" })
         {
-            var service = new Service { Id = name, Spec = Samples.Spec(name) };
+            var service = new Service { Id = name, Spec = TestObjects.Spec(name) };
             await manager.PutAsync(service);
-            await manager.PutAsync(Samples.Task("task-" + name, service));
+            await manager.PutAsync(TestObjects.Task("task-" + name, service));
         }
 
         Assert.Equal("task-api\ntask-web\n", (await manager.CtlAsync("service", "ps", "web", "api", "-q")).Succeeded().Output);
@@ -240,16 +240,16 @@ public sealed class DockerHabitTests : IDisposable
     public async Task Ps_Job_ShowsTheNumbersOfAllTasks()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service job = Samples.Service();
+        Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 2, MaxConcurrent = 2 };
         job.JobStatus = JobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp());
         await manager.PutAsync(job);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        ApiTask failed = Samples.Task("t1", job, slot: 0, state: TaskState.Failed, node: "n2");
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        ApiTask failed = TestObjects.Task("t1", job, slot: 0, state: TaskState.Failed, node: "n2");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(failed);
-        await manager.PutAsync(Samples.Task("t2", job, slot: 0));
-        await manager.PutAsync(Samples.Task("t3", job, slot: 1));
+        await manager.PutAsync(TestObjects.Task("t2", job, slot: 0));
+        await manager.PutAsync(TestObjects.Task("t3", job, slot: 1));
 
         CtlResult shown = await manager.CtlAsync("service", "ps", "web", "--format", "{{.Name}} {{.DesiredState}}");
 

@@ -13,7 +13,7 @@ public sealed class FlagValueTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await CommandTests.PutClusterAsync(manager);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         const string Value = "OPT=-Da=1,b=\"x\"";
 
         string id = (await manager.CtlAsync(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

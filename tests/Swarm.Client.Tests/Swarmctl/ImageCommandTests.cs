@@ -16,7 +16,7 @@ public sealed class ImageCommandTests : IAsyncLifetime
         _manager = await TestManager.StartAsync();
         foreach (string node in new[] { "1", "2", "3" })
         {
-            await _manager.PutAsync(Samples.Node("n" + node, "node-" + node));
+            await _manager.PutAsync(TestObjects.Node("n" + node, "node-" + node));
             _manager.Images.Nodes["n" + node] = [];
         }
     }

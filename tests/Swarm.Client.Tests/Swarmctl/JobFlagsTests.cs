@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

@@ -19,9 +19,9 @@ public sealed class LogsCommandTests
             Attrs = { new LogAttr { Key = "tier", Value = "front" }, new LogAttr { Key = "A", Value = "1" } },
         });
         await using TestManager manager = await TestManager.StartAsync(logs: logs);
-        await manager.PutAsync(Samples.Service());
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Task("t1", Samples.Service()));
+        await manager.PutAsync(TestObjects.Service());
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Task("t1", TestObjects.Service()));
 
         string output = (await manager.CtlAsync("node", "logs", "node-1", "-n", "2", "--since", "2026-01-31T12:00:00Z", "-t", "--details"))
             .Succeeded().Output;
@@ -43,9 +43,9 @@ public sealed class LogsCommandTests
         await using TestManager manager = await TestManager.StartAsync(logs: new LogLines(
             new LogMessage { Context = context, Stream = LogStream.Stdout, Data = ByteString.CopyFromUtf8("hello\n") },
             new LogMessage { Context = context, Stream = LogStream.Stderr, Data = ByteString.CopyFromUtf8("oh") }));
-        await manager.PutAsync(Samples.Service());
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Task("t1", Samples.Service()));
+        await manager.PutAsync(TestObjects.Service());
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Task("t1", TestObjects.Service()));
 
         CtlResult result = await manager.CtlAsync("service", "logs", "web");
 
@@ -59,7 +59,7 @@ public sealed class LogsCommandTests
         {
             Context = new LogContext { NodeId = "n9" }, Stream = LogStream.Stderr, Data = ByteString.CopyFromUtf8("node n9 was removed\n"),
         }));
-        await manager.PutAsync(Samples.Service());
+        await manager.PutAsync(TestObjects.Service());
 
         CtlResult result = await manager.CtlAsync("service", "logs", "web");
 
@@ -72,11 +72,11 @@ public sealed class LogsCommandTests
         var logs = new LogLines(
             new LogMessage { Context = new LogContext { ServiceId = "s1", TaskId = "t2", NodeId = "n2" }, Data = ByteString.CopyFromUtf8("hello\n") });
         await using TestManager manager = await TestManager.StartAsync(logs: logs);
-        await manager.PutAsync(Samples.Service());
+        await manager.PutAsync(TestObjects.Service());
         logs.Meanwhile = async () =>
         {
-            await manager.PutAsync(Samples.Node("n2", "node-2"));
-            await manager.PutAsync(Samples.Task("t2", Samples.Service()));
+            await manager.PutAsync(TestObjects.Node("n2", "node-2"));
+            await manager.PutAsync(TestObjects.Task("t2", TestObjects.Service()));
         };
 
         CtlResult result = await manager.CtlAsync("service", "logs", "--follow", "web");

@@ -145,10 +145,10 @@ public sealed class NetworkCommandTests
     public async Task TaskList_AttachedContainers_HaveTheirIds()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        ApiTask old = Samples.Task("t1", Samples.Service(), slot: 0, err: "no route");
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        ApiTask old = TestObjects.Task("t1", TestObjects.Service(), slot: 0, err: "no route");
         old.Status.Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" };
-        ApiTask starting = Samples.Task("t2", Samples.Service(), slot: 0, state: TaskState.Preparing);
+        ApiTask starting = TestObjects.Task("t2", TestObjects.Service(), slot: 0, state: TaskState.Preparing);
         foreach (ApiTask task in (ApiTask[])[old, starting])
         {
             (task.ServiceId, task.Spec) = ("", new TaskSpec { Attachment = new NetworkAttachmentSpec() });
@@ -207,17 +207,17 @@ public sealed class NetworkCommandTests
             DriverState = new Driver { Name = "overlay", Options = { ["com.docker.network.driver.overlay.vxlanid_list"] = "4097" } },
         };
         await manager.PutAsync(network);
-        Node node = Samples.Node("n1", "node-1");
+        Node node = TestObjects.Node("n1", "node-1");
         node.Attachments.Add(Attach(network, "10.5.0.4/24"));
         await manager.PutAsync(node);
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
         service.Spec.Task.Networks.Add(new NetworkAttachmentConfig { Target = network.Id });
         service.Endpoint = new Endpoint
         {
             VirtualIps = { new Endpoint.Types.VirtualIP { NetworkId = network.Id, Addr = "10.5.0.2/24" } },
         };
         await manager.PutAsync(service);
-        ApiTask task = Samples.Task("t1", service);
+        ApiTask task = TestObjects.Task("t1", service);
         task.Networks.Add(Attach(network, "10.5.0.3/24"));
         await manager.PutAsync(task);
         await manager.PutAsync(new ApiTask

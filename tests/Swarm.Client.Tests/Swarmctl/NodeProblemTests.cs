@@ -11,10 +11,10 @@ public sealed class NodeProblemTests
     public async Task NodeList_NodeWithAProblem_ShowsItInItsOwnColumn()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Node full = Samples.Node("n1", "node-1");
+        Node full = TestObjects.Node("n1", "node-1");
         ((full.Description ??= new NodeDescription()).Engine ??= new EngineDescription()).Labels[NodeProblems.Label] = "the disk is full";
         await manager.PutAsync(full);
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
 
         Assert.Equal(
             """
@@ -34,13 +34,13 @@ public sealed class NodeProblemTests
     public async Task NodeList_MachineThatJoinedAgain_SaysHowToRemoveItsFormerNode(NodeRole role, string advice)
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Node old = Samples.Node("old", "node-1");
+        Node old = TestObjects.Node("old", "node-1");
         old.Spec.DesiredRole = role;
         old.Status.State = NodeStatus.Types.State.Down;
         await manager.PutAsync(old);
         Assert.DoesNotContain("Problem", (await manager.CtlAsync("node", "ls")).Succeeded().Output, StringComparison.Ordinal);
 
-        await manager.PutAsync(Samples.Node("new", "node-1"));
+        await manager.PutAsync(TestObjects.Node("new", "node-1"));
 
         string[] lines = (await manager.CtlAsync("node", "ls")).Succeeded().Output.Split('\n');
         Assert.Contains(advice, Assert.Single(lines, static l => l.StartsWith("old ", StringComparison.Ordinal)), StringComparison.Ordinal);

@@ -72,10 +72,10 @@ public sealed class PruneCommandTests
         await PutVolumeAsync(manager, "member", "notes");
         await PutVolumeAsync(manager, "free");
         await PutVolumeAsync(manager, "attached", status: new VolumePublishStatus { NodeId = "n1" });
-        Service service = Samples.Service(replicas: 0);
+        Service service = TestObjects.Service(replicas: 0);
         service.Spec.Task.Container.Mounts.Add(ToMount("DATA"));
         service.Spec.Task.Container.Mounts.Add(ToMount("group:notes"));
-        service.PreviousSpec = Samples.Spec("web");
+        service.PreviousSpec = TestObjects.Spec("web");
         service.PreviousSpec.Task.Container.Mounts.Add(ToMount("former"));
         await manager.PutAsync(service);
 

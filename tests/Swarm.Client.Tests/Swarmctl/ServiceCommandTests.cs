@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
@@ -15,13 +15,13 @@ public sealed class ServiceCommandTests
     public async Task Ps_ServiceAndNode_ShowAlsoEarlierTasksOfASlot()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
         await manager.PutAsync(service);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        ApiTask failed = Samples.Task("t1", service, state: TaskState.Failed, err: "exit 3");
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        ApiTask failed = TestObjects.Task("t1", service, state: TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(failed);
-        await manager.PutAsync(Samples.Task("t2", service));
+        await manager.PutAsync(TestObjects.Task("t2", service));
         string expected = """
             ID  Name       Image          Node    Desired State  Current State           Error   Ports
             --  ----       -----          ----    -------------  -------------           -----   -----
@@ -150,10 +150,10 @@ public sealed class ServiceCommandTests
     public async Task Scale_WaitForAServiceWhosePortIsInUse_PrintsAWarning()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         service.Endpoint = new Endpoint { Ports = { new PortConfig { TargetPort = 80, PublishedPort = 8080 } } };
         await manager.PutAsync(service);
-        Node node = Samples.Node("n1", "node-1");
+        Node node = TestObjects.Node("n1", "node-1");
         node.Description.Engine = new EngineDescription
         {
             Plugins = { NetworkDrivers.Describe("overlay") },
@@ -212,16 +212,16 @@ public sealed class ServiceCommandTests
     public async Task Ls_GlobalServiceAndPorts_ShowsTheNumbersOfTasksAndSortsByName()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service web = Samples.Service(replicas: 3);
+        Service web = TestObjects.Service(replicas: 3);
         web.Spec.Annotations.Name = "web-10";
         web.Endpoint = new Endpoint { Ports = { new PortConfig { PublishedPort = 8080, TargetPort = 80 } } };
-        Service agent = Samples.Service();
+        Service agent = TestObjects.Service();
         (agent.Id, agent.Spec.Annotations.Name, agent.Spec.Global) = ("s2", "web-9", new GlobalService());
         await manager.PutAsync(web);
         await manager.PutAsync(agent);
-        await manager.PutAsync(Samples.Task("t1", web));
-        await manager.PutAsync(Samples.Task("t2", agent, slot: 0));
-        await manager.PutAsync(Samples.Task("t3", agent, slot: 0, TaskState.Starting, node: "n2"));
+        await manager.PutAsync(TestObjects.Task("t1", web));
+        await manager.PutAsync(TestObjects.Task("t2", agent, slot: 0));
+        await manager.PutAsync(TestObjects.Task("t3", agent, slot: 0, TaskState.Starting, node: "n2"));
 
         Assert.Equal(
             """
@@ -244,7 +244,7 @@ public sealed class ServiceCommandTests
         foreach ((string id, string name) in new[] { ("a", "x-10"), ("b", "x-2"), ("c", "x-1") })
         {
             var annotations = new Annotations { Name = name };
-            await manager.PutAsync(Samples.Node(id, name));
+            await manager.PutAsync(TestObjects.Node(id, name));
             await manager.PutAsync(new Network { Id = id, Spec = new NetworkSpec { Annotations = annotations } });
             await manager.PutAsync(new Secret { Id = id, Spec = new SecretSpec { Annotations = annotations } });
             await manager.PutAsync(new Config { Id = id, Spec = new ConfigSpec { Annotations = annotations } });
@@ -261,7 +261,7 @@ public sealed class ServiceCommandTests
     public async Task NodeUpdate_LabelAndAvailability_ChangeOnlyThese()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         (await manager.CtlAsync("node", "update", "node-1", "--label", "a=1", "--label", "b=2")).Succeeded();
 
         (await manager.CtlAsync(

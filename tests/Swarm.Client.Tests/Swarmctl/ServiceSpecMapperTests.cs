@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 using static Swarm.Client.Tests.Swarmctl.TypedServices;
 
 namespace Swarm.Client.Tests.Swarmctl;
@@ -14,7 +14,7 @@ public sealed class ServiceSpecMapperTests
 {
     [Fact]
     public void Create_NameAndImage_SetNothingElse() =>
-        Assert.Equal(Samples.Spec("web", replicas: 1), Create("--name web --image busybox:local"));
+        Assert.Equal(TestObjects.Spec("web", replicas: 1), Create("--name web --image busybox:local"));
 
     [Fact]
     public void Create_Process_HasItsSpecAsPayload()

@@ -91,12 +91,12 @@ public sealed class TaskRequestCommandTests
     private async Task<TestManager> StartAsync()
     {
         TestManager manager = await TestManager.StartAsync(others: [Exec.BindService(_execs), Usage.BindService(_usage)]);
-        await manager.PutAsync(Samples.Service());
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
+        await manager.PutAsync(TestObjects.Service());
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
         foreach (string id in new[] { "t1", "t2" })
         {
-            await manager.PutAsync(Samples.Task(id, Samples.Service()).WithServiceAnnotations(new Annotations { Name = "web" }));
+            await manager.PutAsync(TestObjects.Task(id, TestObjects.Service()).WithServiceAnnotations(new Annotations { Name = "web" }));
         }
 
         return manager;

@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -80,7 +80,7 @@ public sealed class TemplateTests
         manager.Input = "data";
         (await manager.CtlAsync("secret", "create", "password")).Succeeded();
         await manager.PutAsync(Sample());
-        await manager.PutAsync(Samples.Task("t1", Sample()));
+        await manager.PutAsync(TestObjects.Task("t1", Sample()));
 
         Assert.Equal("web.1 busybox:local\n", (await manager.CtlAsync("task", "ls", "--format", "{{.Name}} {{.Image}}")).Succeeded().Output);
         Assert.Matches("^password .* ago\n$", (await manager.CtlAsync("secret", "ls", "--format", "{{.Name}} {{.CreatedAt}}")).Succeeded().Output);
@@ -90,7 +90,7 @@ public sealed class TemplateTests
 
     private static Service Sample()
     {
-        Service service = Samples.Service();
+        Service service = TestObjects.Service();
         service.Spec.Annotations.Labels.Add(new Dictionary<string, string> { ["c"] = "x\"y", ["a.b"] = "1" });
         service.Spec.Task.Container.Env.Add(["A=1", "B=2"]);
         return service;

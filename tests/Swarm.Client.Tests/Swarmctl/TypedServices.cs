@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
@@ -123,11 +123,11 @@ public sealed class VersionCommandTests
     public async Task Service_Rebalance_ShowsThePlanAndMovesNothing()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
         await manager.CtlAsync("service", "create", "--name", "web", "--image", "web:1", "--replicas", "2");
         Service service = Assert.Single(manager.Writer.Committed.All<Service>());
-        foreach (ApiTask task in (ApiTask[])[Samples.Task("t1", service), Samples.Task("t2", service, slot: 2)])
+        foreach (ApiTask task in (ApiTask[])[TestObjects.Task("t1", service), TestObjects.Task("t2", service, slot: 2)])
         {
             await manager.PutAsync(task);
         }

@@ -12,14 +12,14 @@ public sealed class WhyCommandTests
     public async Task Why_EqualSlots_ArePrintedOnce()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = Samples.Service(replicas: 4);
+        Service service = TestObjects.Service(replicas: 4);
         service.Spec.Task.Resources = new ResourceRequirements { Reservations = new Resources { MemoryBytes = 8L << 30 } };
         await manager.PutAsync(service);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Task("t1", service));
-        await manager.PutAsync(Samples.Task("t2", service, 2));
-        await manager.PutAsync(Samples.Task("t3", service, 3, TaskState.Pending, ""));
-        await manager.PutAsync(Samples.Task("t4", service, 4, TaskState.Pending, ""));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Task("t1", service));
+        await manager.PutAsync(TestObjects.Task("t2", service, 2));
+        await manager.PutAsync(TestObjects.Task("t3", service, 3, TaskState.Pending, ""));
+        await manager.PutAsync(TestObjects.Task("t4", service, 4, TaskState.Pending, ""));
 
         string output = (await manager.CtlAsync("service", "why", "web")).Succeeded().Output;
 
@@ -44,18 +44,18 @@ public sealed class WhyCommandTests
     public async Task Why_Task_ShowsHowEarlierTasksEnded()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = Samples.Service(replicas: 1);
+        Service service = TestObjects.Service(replicas: 1);
         await manager.PutAsync(service);
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         foreach (string id in new[] { "t1", "t2" })
         {
-            ApiTask failed = Samples.Task(id, service, state: TaskState.Failed, err: "exit 3");
+            ApiTask failed = TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3");
             failed.DesiredState = TaskState.Shutdown;
             failed.Status.Container = new ContainerStatus { ExitCode = 3 };
             await manager.PutAsync(failed);
         }
 
-        await manager.PutAsync(Samples.Task("t3", service, state: TaskState.Starting));
+        await manager.PutAsync(TestObjects.Task("t3", service, state: TaskState.Starting));
 
         Assert.Equal(
             """

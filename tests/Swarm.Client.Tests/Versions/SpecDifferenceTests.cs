@@ -8,12 +8,12 @@ namespace Swarm.Client.Tests.Versions;
 public sealed class SpecDifferenceTests
 {
     [Fact]
-    public void Between_EqualSpecs_IsEmpty() => Assert.Empty(SpecDifference.Between(Samples.Spec("web"), Samples.Spec("web")));
+    public void Between_EqualSpecs_IsEmpty() => Assert.Empty(SpecDifference.Between(TestObjects.Spec("web"), TestObjects.Spec("web")));
 
     [Fact]
     public void Between_ChangedSpec_NamesEachField()
     {
-        ServiceSpec before = Samples.Spec("web");
+        ServiceSpec before = TestObjects.Spec("web");
         before.Task.Container.Env.AddRange(["A=1", "B=2"]);
         before.Annotations.Labels["tier"] = "front";
         ServiceSpec after = before.Clone();
@@ -38,9 +38,9 @@ public sealed class SpecDifferenceTests
     [Fact]
     public void Between_Processes_ComparesTheirPayloads()
     {
-        ServiceSpec before = Samples.Spec("web"), after = Samples.Spec("web");
-        before.Task = Samples.Process("/bin/old");
-        after.Task = Samples.Process("/bin/new");
+        ServiceSpec before = TestObjects.Spec("web"), after = TestObjects.Spec("web");
+        before.Task = TestObjects.Process("/bin/old");
+        after.Task = TestObjects.Process("/bin/new");
 
         Assert.Equal(
             [new SpecChange("task.generic.payload.command", "/bin/old", "/bin/new")], SpecDifference.Between(before, after));
@@ -49,7 +49,7 @@ public sealed class SpecDifferenceTests
     [Fact]
     public void Between_ScaledToZero_ShowsBothNumbers()
     {
-        ServiceSpec one = Samples.Spec("web", replicas: 1), none = Samples.Spec("web", replicas: 0);
+        ServiceSpec one = TestObjects.Spec("web", replicas: 1), none = TestObjects.Spec("web", replicas: 0);
 
         Assert.Equal([new SpecChange("replicated.replicas", "1", "0")], SpecDifference.Between(one, none));
         Assert.Equal([new SpecChange("replicated.replicas", "0", "1")], SpecDifference.Between(none, one));
@@ -59,7 +59,7 @@ public sealed class SpecDifferenceTests
     [Fact]
     public void Between_OtherVersionOfASecret_IsOneDifference()
     {
-        ServiceSpec before = Samples.Spec("web");
+        ServiceSpec before = TestObjects.Spec("web");
         before.Task.Container.Secrets.AddRange([CreateReference("password", "1"), CreateReference("key", "5")]);
         before.Task.ResourceReferences.Add(new ResourceReference { ResourceId = "3", ResourceType = ResourceType.Config });
         ServiceSpec after = before.Clone();
@@ -81,7 +81,7 @@ public sealed class SpecDifferenceTests
     [Fact]
     public void Between_OtherMode_IsADifference()
     {
-        ServiceSpec before = Samples.Spec("web", replicas: 1), after = Samples.Spec("web");
+        ServiceSpec before = TestObjects.Spec("web", replicas: 1), after = TestObjects.Spec("web");
         after.Global = new GlobalService();
 
         Assert.Equal(

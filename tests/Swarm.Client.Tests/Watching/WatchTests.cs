@@ -20,11 +20,11 @@ public sealed class WatchTests
     public async Task Watch_ExistingAndChangedServices_AreReportedInOrder()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ServiceHandle first = await manager.Client.Services.CreateAsync(Samples.Spec("first"), Cancellation);
+        ServiceHandle first = await manager.Client.Services.CreateAsync(TestObjects.Spec("first"), Cancellation);
         await using var changes = new ChangeList<Service>(manager.Client.Services.WatchAsync(cancellationToken: Cancellation));
 
         Assert.Equal("Existing first", await changes.NextAsync());
-        ServiceHandle second = await manager.Client.Services.CreateAsync(Samples.Spec("second"), Cancellation);
+        ServiceHandle second = await manager.Client.Services.CreateAsync(TestObjects.Spec("second"), Cancellation);
         await first.UpdateAsync(static spec => Specs.Service.From(spec).Replicas(9), Cancellation);
         await manager.Client.Services.RemoveAsync(second.Id, Cancellation);
 
@@ -53,7 +53,7 @@ public sealed class WatchTests
     public async Task Watch_WithoutExisting_StartsWithTheFirstChange()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.Client.Services.CreateAsync(Samples.Spec("first"), Cancellation);
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("first"), Cancellation);
 
         var options = new ObjectWatchOptions { IncludeExisting = false };
         await using var changes = new ChangeList<Service>(
@@ -127,15 +127,15 @@ public sealed class WatchTests
     {
         await using TestManager manager = await TestManager.StartAsync(watches: new WatchOptions { MaxHistory = 0 });
         var client = new SwarmClient(manager.Invoker.Intercept(new InterruptingInterceptor(1)), manager.Time);
-        ServiceHandle kept = await manager.Client.Services.CreateAsync(Samples.Spec("kept"), Cancellation);
-        ServiceHandle gone = await manager.Client.Services.CreateAsync(Samples.Spec("gone"), Cancellation);
+        ServiceHandle kept = await manager.Client.Services.CreateAsync(TestObjects.Spec("kept"), Cancellation);
+        ServiceHandle gone = await manager.Client.Services.CreateAsync(TestObjects.Spec("gone"), Cancellation);
         await using var changes = new ChangeList<Service>(client.Services.WatchAsync(cancellationToken: Cancellation));
         Assert.Equal(["Existing gone", "Existing kept"], new[] { await changes.NextAsync(), await changes.NextAsync() }.Order());
 
         await manager.Client.Services.UpdateAsync(kept.Id, static s => s.Replicated.Replicas = 7, Cancellation);
         await manager.Client.Services.UpdateAsync(kept.Id, static s => s.Replicated.Replicas = 8, Cancellation);
         await manager.Client.Services.RemoveAsync(gone.Id, Cancellation);
-        await manager.Client.Services.CreateAsync(Samples.Spec("new"), Cancellation);
+        await manager.Client.Services.CreateAsync(TestObjects.Spec("new"), Cancellation);
 
         Assert.Equal("Removed gone", await changes.NextAsync());
         Assert.Equal(["Created new", "Updated kept"], new[] { await changes.NextAsync(), await changes.NextAsync() }.Order());
@@ -145,19 +145,19 @@ public sealed class WatchTests
     public async Task Watch_TasksOfAServiceOnANode_AreSelected()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
-        await manager.PutAsync(Samples.Node("n2", "node-2"));
-        Service web = await manager.Client.Services.CreateAsync(Samples.Spec("web"), Cancellation);
-        Service other = await manager.Client.Services.CreateAsync(Samples.Spec("other"), Cancellation);
-        await manager.PutAsync(Samples.Task("a", web, node: "n1"));
-        await manager.PutAsync(Samples.Task("b", web, node: "n2"));
-        await manager.PutAsync(Samples.Task("c", other, node: "n1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
+        Service web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
+        Service other = await manager.Client.Services.CreateAsync(TestObjects.Spec("other"), Cancellation);
+        await manager.PutAsync(TestObjects.Task("a", web, node: "n1"));
+        await manager.PutAsync(TestObjects.Task("b", web, node: "n2"));
+        await manager.PutAsync(TestObjects.Task("c", other, node: "n1"));
 
         await using var changes = new ChangeList<ApiTask>(
             manager.Client.Tasks.WatchAsync(service: "web", node: "node-1", cancellationToken: Cancellation));
         Assert.Equal("Existing a", await changes.NextAsync());
-        await manager.PutAsync(Samples.Task("d", other, node: "n1"));
-        await manager.PutAsync(Samples.Task("e", web, node: "n1"));
+        await manager.PutAsync(TestObjects.Task("d", other, node: "n1"));
+        await manager.PutAsync(TestObjects.Task("e", web, node: "n1"));
 
         Assert.Equal("Created e", await changes.NextAsync());
     }

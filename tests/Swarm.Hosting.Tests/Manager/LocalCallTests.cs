@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc.InMemory;
 
 namespace Swarm.Hosting.Tests;
 
-/// <summary>Tests the calls of a program to the manager in its own process. They pass objects, not bytes.</summary>
+/// <summary>Tests the calls of a program to the manager in its own process.</summary>
 public sealed class LocalCallTests : IAsyncDisposable
 {
     private readonly ManagerKit _kit = new();
@@ -20,11 +22,12 @@ public sealed class LocalCallTests : IAsyncDisposable
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
-    public async Task CallAndStream_OnLeaderOrFollower_SerializeNothing(int index)
+    public async Task DirectRequestAndResponses_OnLeaderOrFollower_AreNotSerialized(int index)
     {
         SwarmNode node = (await _kit.StartAsync(_kit.Place("m1"), _kit.Place("m2")))[index];
         var watch = new Method<WatchRequest, WatchMessage>(
-            MethodType.ServerStreaming, Watch.Descriptor.FullName, "Watch", Counted(WatchRequest.Parser), Counted(WatchMessage.Parser));
+            MethodType.ServerStreaming, Watch.Descriptor.FullName, "Watch", Marshallers.Create(r => r.ToByteArray(), WatchRequest.Parser.ParseFrom),
+            Counted(WatchMessage.Parser));
         var entry = new WatchRequest.Types.WatchEntry { Kind = "config", Action = WatchActionKind.WatchActionCreate };
         var configs = new WatchRequest { Entries = { entry } };
         using AsyncServerStreamingCall<WatchMessage> events = node.Client.Invoker.AsyncServerStreamingCall(watch, null, Options, configs);
@@ -50,6 +53,23 @@ public sealed class LocalCallTests : IAsyncDisposable
         request.Spec.Annotations.Labels["changed"] = "late";
 
         Assert.Equal(sent, Stored(node).Spec);
+    }
+
+    // The other managers parse the bytes of the log. The leader must have the same object.
+    [Fact]
+    public async Task RequestOfTheHost_WithBrokenTextAndSharedBuffer_IsStoredAsParsed()
+    {
+        SwarmNode node = await _kit.StartAsync(_kit.Place("m1"));
+        byte[] buffer = [1, 2, 3];
+        CreateConfigRequest request = Request(1);
+        request.Spec.Data = UnsafeByteOperations.UnsafeWrap(buffer);
+        request.Spec.Annotations.Labels["cut"] = "a\uD83D";
+        ConfigSpec parsed = ConfigSpec.Parser.ParseFrom(request.Spec.ToByteArray());
+
+        await new Control.ControlClient(node.Client.Invoker).CreateConfigAsync(request, Options);
+        Array.Clear(buffer);
+
+        Assert.Equal(parsed, Stored(node).Spec);
     }
 
     [Fact]
@@ -98,7 +118,7 @@ public sealed class LocalCallTests : IAsyncDisposable
     {
         var method = new Method<CreateConfigRequest, T>(
             MethodType.Unary, Control.Descriptor.FullName, "CreateConfig", Counted(CreateConfigRequest.Parser), Counted(parser));
-        return await node.Client.Invoker.AsyncUnaryCall(method, null, Options, request);
+        return await node.Client.Invoker.Intercept(new DirectRequests()).AsyncUnaryCall(method, null, Options, request);
     }
 
     private Marshaller<T> Counted<T>(MessageParser<T> parser)

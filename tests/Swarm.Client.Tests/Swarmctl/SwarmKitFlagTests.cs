@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Samples.Swarmctl;
+using Swarm.TestObjects.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Checks that swarmctl knows every command and option of SwarmKit's swarmctl, so that scripts continue to work.</summary>
-public sealed class FlagTests
+public sealed class SwarmKitFlagTests
 {
     [Theory]
     [InlineData("cluster inspect", "")]

@@ -7,18 +7,18 @@ using ApiTask = Swarm.Api.Objects.Task;
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Tests what the commands of SwarmKit's tool show about services and their tasks.</summary>
-public sealed class TaskCommandTests
+public sealed class ServiceAndTaskOutputTests
 {
     [Fact]
     public async Task Service_CreateLsInspectUpdateRm()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         string id = (await manager.CtlAsync(
             "service", "create", "--name", "web", "--image", "busybox:local", "--command", "/bin/sleep",
             "--args", "100000", "--label", "x=y")).Succeeded().Output.Trim();
         Service service = manager.Writer.Committed.Get<Service>(id)!;
-        await manager.PutAsync(Samples.Task("tjptcd37f9hvjodt0ilkaqnjo", service));
+        await manager.PutAsync(TestObjects.Task("tjptcd37f9hvjodt0ilkaqnjo", service));
 
         Assert.Equal(
             $"""
@@ -112,17 +112,17 @@ public sealed class TaskCommandTests
     public async Task Task_RecreatedAfterAFailure_ShowsTheErrorOfThePreviousTask()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        await manager.PutAsync(Samples.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         string id = (await manager.CtlAsync("service", "create", "--name", "web", "--image", "none:1")).Succeeded().Output.Trim();
         Service service = manager.Writer.Committed.Get<Service>(id)!;
-        ApiTask failed = Samples.Task("t1", service, state: TaskState.Rejected, err: "no such image");
+        ApiTask failed = TestObjects.Task("t1", service, state: TaskState.Rejected, err: "no such image");
         failed.DesiredState = TaskState.Shutdown;
-        ApiTask other = Samples.Task("t2", service, slot: 2, state: TaskState.Failed, err: "another slot's");
+        ApiTask other = TestObjects.Task("t2", service, slot: 2, state: TaskState.Failed, err: "another slot's");
         other.DesiredState = TaskState.Shutdown;
         other.Status.Timestamp.Seconds -= 60;
         await manager.PutAsync(failed);
         await manager.PutAsync(other);
-        await manager.PutAsync(Samples.Task("t3", service, state: TaskState.Preparing));
+        await manager.PutAsync(TestObjects.Task("t3", service, state: TaskState.Preparing));
 
         Assert.Equal(
             """
@@ -148,9 +148,9 @@ public sealed class TaskCommandTests
     public async Task Task_ThatWaits_SaysWhyInAColumnAfterTheOthers()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Service service = await manager.Client.Services.CreateAsync(Samples.Spec("web"), TestContext.Current.CancellationToken);
-        await manager.PutAsync(Samples.Task("t1", service, 1, TaskState.Pending, "", "no suitable node (down on 2 nodes)"));
-        ApiTask failed = Samples.Task("t2", service, 2, TaskState.Failed, "", "exit 3");
+        Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), TestContext.Current.CancellationToken);
+        await manager.PutAsync(TestObjects.Task("t1", service, 1, TaskState.Pending, "", "no suitable node (down on 2 nodes)"));
+        ApiTask failed = TestObjects.Task("t2", service, 2, TaskState.Failed, "", "exit 3");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(failed);
 
@@ -179,7 +179,7 @@ public sealed class TaskCommandTests
     public async Task Task_Ports_AreShown()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ApiTask task = Samples.Task("t1", Samples.Service());
+        ApiTask task = TestObjects.Task("t1", TestObjects.Service());
         task.Status.PortStatus = new PortStatus { Ports = { new PortConfig { TargetPort = 31234, PublishedPort = 31234 } } };
         await manager.PutAsync(task);
 
@@ -190,7 +190,7 @@ public sealed class TaskCommandTests
     public async Task Task_PortThatTheNodeChooses_IsShownAsChosen()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ApiTask task = Samples.Task("t1", Samples.Service());
+        ApiTask task = TestObjects.Task("t1", TestObjects.Service());
         var desired = new PortConfig { Name = "web", TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host };
         task.Endpoint = new Endpoint { Ports = { desired, new PortConfig { TargetPort = 81, PublishedPort = 8081 } } };
         await manager.PutAsync(task);

@@ -9,7 +9,7 @@ using Version = Swarm.Api.Objects.Version;
 namespace Swarm.Client.Tests;
 
 /// <summary>Creates objects for tests.</summary>
-internal static class Samples
+internal static class TestObjects
 {
     public static ServiceSpec Spec(string name, ulong replicas = 2) => new()
     {
