@@ -6,9 +6,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks the folders of the packages that are made of jobs. Each top-level folder is a job or a base folder. A job names at most one type of
-/// another job, and two jobs never use each other. All jobs can use the base folders, which use no job. The files in the root of a package
-/// connect the jobs and contain the options, so the rule does not apply to them.
+/// Checks the folders of the packages that are made of topics. Each top-level folder is a topic or a base folder. A topic names at most one type of
+/// another topic, and two topics never use each other. All topics can use the base folders, which use no topic. The files in the root of a package
+/// connect the topics and contain the options, so the rule does not apply to them.
 /// </summary>
 public sealed class FolderTests
 {
@@ -35,7 +35,7 @@ public sealed class FolderTests
     [InlineData("Swarm.Agent", new[] { "Threading" })]
     [InlineData("Swarm.Hosting", new[] { "Identity", "Transport" })]
     [InlineData("Swarm.Manager", new[] { "Collections", "Reactors", "Store" })]
-    public void Jobs_UseEachOther_ThroughOneTypeAndInOneDirection(string package, string[] baseFolders)
+    public void Topics_UseEachOther_ThroughOneTypeAndInOneDirection(string package, string[] baseFolders)
     {
         string folder = Path.Combine(RepositoryRoot.Path, "src", package);
         IEnumerable<(string, string)> files = RepositoryRoot.Files(folder, "*.cs").Select(f => (Path.GetRelativePath(folder, f), File.ReadAllText(f)));
@@ -87,7 +87,7 @@ public sealed class FolderTests
         }
     }
 
-    // Finds the types of other jobs that a folder names, or whose extension methods it calls. Nested types belong to their outer type.
+    // Finds the types of other topics that a folder names, or whose extension methods it calls. Nested types belong to their outer type.
     private static IEnumerable<(string From, string To, string Type)> FindUses(
         string package, IEnumerable<(string Path, string Text)> files, string[] baseFolders)
     {
@@ -98,12 +98,12 @@ public sealed class FolderTests
             ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
                 .Where(path => Path.GetFileNameWithoutExtension(path) != package)
                 .Select(path => MetadataReference.CreateFromFile(path)));
-        bool IsJob(string folder) => folder != Root && !baseFolders.Contains(folder);
+        bool IsTopic(string folder) => folder != Root && !baseFolders.Contains(folder);
 
-        // It is slow to resolve a name. So only the names that another job declares are resolved.
-        ILookup<string, string> declaringJobs = (
+        // It is slow to resolve a name. So only the names that another topic declares are resolved.
+        ILookup<string, string> declaringTopics = (
             from tree in trees
-            where IsJob(FolderOf(tree))
+            where IsTopic(FolderOf(tree))
             from node in tree.GetRoot().DescendantNodes()
             let name = DeclaredName(node)
             where name is not null
@@ -114,13 +114,13 @@ public sealed class FolderTests
             where folder != Root
             let model = compilation.GetSemanticModel(tree)
             from name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>()
-            where declaringJobs[name.Identifier.Text].Any(job => job != folder)
+            where declaringTopics[name.Identifier.Text].Any(topic => topic != folder)
             let info = model.GetSymbolInfo(name)
             let type = NamedType(info.Symbol ?? info.CandidateSymbols.FirstOrDefault())
             where type is { ContainingType: null }
             from declaration in type.DeclaringSyntaxReferences
             let owner = FolderOf(declaration.SyntaxTree)
-            where owner != folder && IsJob(owner)
+            where owner != folder && IsTopic(owner)
             select (folder, owner, type.Name);
     }
 
