@@ -32,7 +32,7 @@ internal sealed class InMemoryNetworkOptions
     /// </summary>
     public int MaxCallsPerConnection { get; set; } = 1000;
 
-    /// <summary>Gets whether responses and <see cref="DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
+    /// <summary>Gets whether responses and <see cref="InMemory.DirectRequests"/> are copies of the objects. If false, they are serialized and parsed.</summary>
     internal bool PassesObjects { get; init; }
 
     /// <summary>Validates the options.</summary>
