@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager.Tests.Backup;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Backup;
 

@@ -8,7 +8,7 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Rpc.Server;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 using Swarm.Security;
 using Swarm.Store;
 using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;

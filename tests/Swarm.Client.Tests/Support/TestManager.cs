@@ -8,7 +8,7 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 using Swarm.Security;
 using Swarm.Store;
 

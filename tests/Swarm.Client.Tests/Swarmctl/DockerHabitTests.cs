@@ -2,7 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Swarm.Api;
 using Swarm.Core;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

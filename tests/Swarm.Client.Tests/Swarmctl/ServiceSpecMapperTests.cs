@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 using static Swarm.Client.Tests.Swarmctl.TypedServices;
 
 namespace Swarm.Client.Tests.Swarmctl;

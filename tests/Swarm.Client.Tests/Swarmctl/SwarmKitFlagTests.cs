@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

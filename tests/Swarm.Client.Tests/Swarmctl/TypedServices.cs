@@ -4,7 +4,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 

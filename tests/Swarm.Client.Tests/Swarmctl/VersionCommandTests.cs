@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using Swarm.TestObjects.Swarmctl;
+using Swarm.Samples.Swarmctl;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
