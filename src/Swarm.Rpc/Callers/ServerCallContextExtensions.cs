@@ -18,7 +18,7 @@ internal static class ServerCallContextExtensions
         ArgumentNullException.ThrowIfNull(context);
         return context.UserState.TryGetValue(Key, out object? caller)
             ? (ICallerIdentity)caller
-            : throw new InvalidOperationException("this call has no caller identity. Serve the service with RpcServer or InMemoryNetwork.");
+            : throw new InvalidOperationException("this call has no caller identity. Serve the service with RpcServer.");
     }
 
     /// <summary>Sets the identity of the caller. Interceptors for authorization use it, and tests that call a service directly.</summary>
