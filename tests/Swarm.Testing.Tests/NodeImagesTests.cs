@@ -2,6 +2,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Security.Cryptography;
+using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -26,6 +27,9 @@ public sealed class NodeImagesTests : IAsyncLifetime
     {
         Managers = 3,
         Workers = 1,
+
+        // With the real clock, a busy machine can cause an election, which ends the calls.
+        Time = new FakeTimeProvider(),
         Executors = name => [_executors.GetOrAdd(name, static _ => new ImageExecutor())],
     });
 
