@@ -77,10 +77,10 @@ internal sealed class ContainerHost(
 
     public Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default) => Manager.GetAsync(cancellationToken);
 
-    public async Task<NodeNetwork> GetNetworkAsync(string networkId, CancellationToken cancellationToken = default)
+    public async Task<NodeNetwork> GetNetworkAsync(string networkId, string? taskId, CancellationToken cancellationToken = default)
     {
         NodeNetwork? found = null;
-        return await state.WaitAsync(() => (found = state.FindUsableNetwork(networkId)) is not null, options.MaxNetworkWait, cancellationToken)
+        return await state.WaitAsync(() => (found = state.FindUsableNetwork(networkId, taskId)) is not null, options.MaxNetworkWait, cancellationToken)
             ? found!
             : throw new TaskControllerException(
                 TaskControllerErrorKind.Temporary,

@@ -22,9 +22,12 @@ internal interface IContainerHost
     Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default);
 
     /// <summary>Waits until the node knows a network and has an address for its balancer there.</summary>
+    /// <param name="networkId">The id of the network object.</param>
+    /// <param name="taskId">If set, also waits until the network has this task. The address then stays the same until the task ends.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The network. Do not change it.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the managers did not send the network in time.</exception>
-    Task<NodeNetwork> GetNetworkAsync(string networkId, CancellationToken cancellationToken = default);
+    Task<NodeNetwork> GetNetworkAsync(string networkId, string? taskId, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Creates the link for a container, in the namespace of the host. If there is already an endpoint with the same id, only its

@@ -92,7 +92,8 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
                     : new TaskControllerException(TaskControllerErrorKind.Temporary, "the networks of the node have not started yet");
             }
 
-            NodeNetwork network = await _host!.GetNetworkAsync(attachment.Network.Id, cancellationToken);
+            // The balancer is the DNS server of the container, and the engine cannot change this address later.
+            NodeNetwork network = await _host!.GetNetworkAsync(attachment.Network.Id, task.Id, cancellationToken);
             IPAddress[] addresses = [.. attachment.Addresses.Select(NetworkObjects.ParseAddress).OfType<IPAddress>()];
             lock (_lock)
             {
@@ -187,7 +188,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
         switch (step)
         {
             case DriverStep.Connect connect:
-                NodeNetwork network = await host.GetNetworkAsync(connect.Endpoint.NetworkId, aborted);
+                NodeNetwork network = await host.GetNetworkAsync(connect.Endpoint.NetworkId, taskId: null, aborted);
                 string sandbox = request.SandboxKey ?? "";
                 ContainerEndpoint endpoint = AddNamespace(connect.Endpoint, sandbox);
                 await host.ConnectAsync(endpoint, aborted);

@@ -321,8 +321,14 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     }
 
     /// <summary>Finds a network in which the node has a balancer, so that tasks can join it.</summary>
-    public NodeNetwork? FindUsableNetwork(string id) =>
-        Read(() => _content.FindNetwork(id) is { BalancerAddresses.Count: > 0 } network ? network : null);
+    /// <param name="id">The id of the network.</param>
+    /// <param name="taskId">
+    /// A task that needs the final address of the balancer, or null. The managers release this address with the last task of the node, and
+    /// assign another one for the next task. That task can arrive before the new address. But the content has it only after the new address.
+    /// </param>
+    public NodeNetwork? FindUsableNetwork(string id, string? taskId) => Read(() =>
+        _content.FindNetwork(id) is { BalancerAddresses.Count: > 0 } network
+        && (taskId is null || _content.FindTask(taskId)?.Networks.Any(n => n.NetworkId == id) == true) ? network : null);
 
     /// <summary>
     /// Lets <see cref="WaitAsync"/> check its conditions again. Only the content, the id of the node and the start matter for them, and things outside

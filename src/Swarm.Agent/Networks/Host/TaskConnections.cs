@@ -33,7 +33,8 @@ internal sealed class TaskConnections(
         LocalTask local = LocalTask.Create(task, namespaces.GetName(task.Id))!;
         foreach (LocalTaskNetwork network in local.Networks)
         {
-            await containers.GetNetworkAsync(network.Id, cancellationToken);
+            // The routes in the namespace follow the address of the balancer.
+            await containers.GetNetworkAsync(network.Id, taskId: null, cancellationToken);
         }
 
         try

@@ -57,7 +57,7 @@ internal sealed class FakeContainerHost : CallInvoker, IContainerHost
 
     public Task<CallInvoker> GetManagerAsync(CancellationToken cancellationToken = default) => _manager.GetAsync(cancellationToken);
 
-    public Task<NodeNetwork> GetNetworkAsync(string networkId, CancellationToken cancellationToken = default) =>
+    public Task<NodeNetwork> GetNetworkAsync(string networkId, string? taskId, CancellationToken cancellationToken = default) =>
         cancellationToken.IsCancellationRequested
             ? Task.FromCanceled<NodeNetwork>(cancellationToken)
             : Task.FromResult(Networks.First(n => n.Network.Id == networkId));

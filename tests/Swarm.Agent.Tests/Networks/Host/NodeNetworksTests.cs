@@ -199,6 +199,21 @@ public sealed class NodeNetworksTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Container_ReplacesTheLastTaskOfTheNode_GetsTheNewBalancerAsItsDnsServer()
+    {
+        await StartNodesAsync();
+
+        // The task arrives before the changes of its network.
+        Task<IReadOnlyList<ContainerNetwork>> networks = _hosts.First.Networks.GetContainerNetworksAsync(TaskObject(3, BackNetwork()));
+
+        // While the node has no balancer in a network, it receives tasks without their addresses in this network.
+        await _hosts.First.Manager.SendAsync(Web(3, 1, TaskState.Starting, static t => t.Networks.RemoveAt(1)));
+        await _hosts.First.Manager.SendAsync(Network(Back, "back", 4097, "10.0.1.0/24", "10.0.1.203/24"), Web(3, 1, TaskState.Starting));
+
+        Assert.Equal([IPAddress.Parse("10.0.1.203")], Assert.Single(await networks).DnsServers);
+    }
+
+    [Fact]
     public async Task Machine_Restarts_HasItsPortsAndNetworksAgain_WithoutAManager()
     {
         await StartNodesAsync();
