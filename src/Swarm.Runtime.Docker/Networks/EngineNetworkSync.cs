@@ -159,9 +159,9 @@ internal sealed class EngineNetworkSync(EngineNetworks networks, Func<string?> n
         // A container that has just joined the network gets its link in this time.
         await Task.Delay(JoinDelay, time, cancellationToken);
         IReadOnlyCollection<string> disconnected = source.Disconnected;
-        foreach ((_, NetworkResponse network, string container) in broken.Where(b => disconnected.Contains(b.Endpoint)))
+        foreach ((string endpoint, NetworkResponse network, string container) in broken.Where(b => disconnected.Contains(b.Endpoint)))
         {
-            await networks.RepairAsync(network, container, cancellationToken);
+            await networks.RepairAsync(network, container, () => source.Disconnected.Contains(endpoint), cancellationToken);
         }
     }
 

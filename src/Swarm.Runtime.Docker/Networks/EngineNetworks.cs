@@ -109,8 +109,8 @@ internal sealed class EngineNetworks(EngineAccess access, TimeProvider time, ILo
     }
 
     /// <summary>Connects a container again that has lost its link to a network.</summary>
-    public Task RepairAsync(NetworkResponse network, string container, CancellationToken cancellationToken) =>
-        _users.RepairAsync(network, container, cancellationToken);
+    public Task RepairAsync(NetworkResponse network, string container, Func<bool> isDisconnected, CancellationToken cancellationToken) =>
+        _users.RepairAsync(network, container, isDisconnected, cancellationToken);
 
     /// <summary>Removes the networks of this node that no container uses.</summary>
     /// <param name="nodeId">The node that owns the networks.</param>

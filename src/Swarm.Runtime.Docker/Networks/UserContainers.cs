@@ -56,10 +56,15 @@ internal sealed class UserContainers(EngineAccess access, ILogger logger)
     /// Connects a container again that has lost its link to a network. If this is not possible, the container of a task ends, so that the
     /// managers replace the task.
     /// </summary>
-    public async Task RepairAsync(NetworkResponse network, string container, CancellationToken cancellationToken)
+    /// <param name="network">The network.</param>
+    /// <param name="container">The id of the container.</param>
+    /// <param name="isDisconnected">Checks whether the link is outside of the container now.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task RepairAsync(NetworkResponse network, string container, Func<bool> isDisconnected, CancellationToken cancellationToken)
     {
+        // A container gets its links while it starts, and the engine responds only after the start. So the link is checked last.
         ContainerInspectResponse found = await TryInspectAsync(container, cancellationToken);
-        if (found?.State is not { Running: true } || GetEndpoint(found, network.Name) is not { } current)
+        if (found?.State is not { Running: true } || GetEndpoint(found, network.Name) is not { } current || !isDisconnected())
         {
             return;
         }

@@ -17,7 +17,7 @@ internal sealed class ClusterNetworks(params ContainerNetwork[] networks) : ITas
 
     public IReadOnlyCollection<string> Endpoints { get; set; } = [];
 
-    public IReadOnlyCollection<string> Disconnected { get; init; } = [];
+    public IReadOnlyCollection<string> Disconnected { get; set; } = [];
 
     public IReadOnlyDictionary<string, string> Attachments { get; init; } = new Dictionary<string, string>();
 

@@ -136,6 +136,25 @@ public class EngineNetworkSyncTests
     }
 
     [Fact]
+    public async Task Update_ContainerStartsSlowly_KeepsItsLink()
+    {
+        var engine = new EngineWithNetworks { Containers = { ["container-of-e1"] = ["back"] } };
+        engine.Add("back", "node", "back-id", "e1");
+        var networks = new ClusterNetworks { Endpoints = ["e1"], Disconnected = ["e1"] };
+        await using var fake = new FakeEngine(call =>
+        {
+            // The engine responds to this request after the start, which moves the link into the container.
+            networks.Disconnected = call.Path == "/containers/container-of-e1/json" ? [] : networks.Disconnected;
+            return engine.AnswerAsync(call);
+        });
+
+        await UpdateAsync(fake, networks);
+
+        Assert.Empty(networks.Disconnected);
+        Assert.DoesNotContain(fake.Calls, static c => c.Method == "POST");
+    }
+
+    [Fact]
     public async Task Update_ContainerOfAUserCannotBeConnectedYet_TriesAgain()
     {
         // The node has joined again under another id, so it creates the network again.
