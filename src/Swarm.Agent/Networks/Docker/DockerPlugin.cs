@@ -195,9 +195,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
                 OnJoined(endpoint.Id);
                 if (IsDirect(network) && sandbox.Length > 0 && endpoint.Namespace.Length == 0)
                 {
-                    _sandboxes.Wait(
-                        sandbox,
-                        stop => IsConnected(endpoint.Id) ? host.ConnectAsync(endpoint with { Namespace = sandbox }, stop) : Task.CompletedTask);
+                    _sandboxes.Wait(sandbox, () => IsConnected(endpoint.Id), stop => host.ConnectAsync(endpoint with { Namespace = sandbox }, stop));
                 }
 
                 IReadOnlyList<IPAddress> gateways = EngineNetworkMapping.GetGateways(network, request.HasEnginePorts());

@@ -10,8 +10,9 @@ namespace Swarm.Networking.Agent.Docker;
 /// </summary>
 internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
 {
-    private const int MaxChecks = 600;
+    private const int MaxFastChecks = 600;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan SlowInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stop = new();
@@ -36,13 +37,13 @@ internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
         }
     }
 
-    /// <summary>Calls a function as soon as the namespace exists. Does nothing if the container does not start within 30 s.</summary>
-    public void Wait(string file, Func<CancellationToken, Task> created)
+    /// <summary>Calls a function as soon as the namespace exists. The wait ends when <paramref name="isNeeded"/> returns false.</summary>
+    public void Wait(string file, Func<bool> isNeeded, Func<CancellationToken, Task> created)
     {
         lock (_lock)
         {
             _waits.RemoveAll(static w => w.IsCompleted);
-            _waits.Add(WaitAsync(file, created, _stop.Token));
+            _waits.Add(WaitAsync(file, isNeeded, created, _stop.Token));
         }
     }
 
@@ -59,20 +60,20 @@ internal sealed class SandboxWatch(TimeProvider time) : IAsyncDisposable
         _stop.Dispose();
     }
 
-    private async Task WaitAsync(string file, Func<CancellationToken, Task> created, CancellationToken stop)
+    private async Task WaitAsync(string file, Func<bool> isNeeded, Func<CancellationToken, Task> created, CancellationToken stop)
     {
         await Task.Yield();
         try
         {
-            for (int check = 0; check < MaxChecks; check++)
+            for (int check = 0; isNeeded(); check++)
             {
-                if (IsNamespace(file))
+                if (IsNamespace(file) && isNeeded())
                 {
                     await created(stop);
                     return;
                 }
 
-                await Task.Delay(Interval, time, stop);
+                await Task.Delay(check < MaxFastChecks ? Interval : SlowInterval, time, stop);
             }
         }
         catch (Exception e) when (e is OperationCanceledException or TaskControllerException)
