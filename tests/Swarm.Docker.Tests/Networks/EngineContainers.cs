@@ -75,6 +75,18 @@ public sealed class EngineContainers(PrivateEngine engine) : IDisposable
         Assert.Equal((0, ""), (deleted.ExitCode, deleted.Error));
     }
 
+    /// <summary>Describes the network of a container, and its requests to a service by name and by address.</summary>
+    public async Task<string> DescribeAsync(string container, string service, string address)
+    {
+        ContainerInspectResponse found = await _client.Containers.InspectContainerAsync(container, Cancel);
+        string requests = await ExecuteAsync(
+            container, "sh", "-c", $"exec 2>&1; set -x; timeout 5 nslookup {service}; timeout 5 wget -q -O - http://{address}/");
+        CommandResult kernel = await engine.InNetworkAsync(
+            Cancel, "nsenter", "--net=" + found.NetworkSettings!.SandboxKey, "sh", "-c",
+            "exec 2>&1; set -x; ip -brief address; ip route; ip neighbour; iptables -t nat -S");
+        return $"container {container} with the DNS servers {string.Join(' ', found.HostConfig!.DNS ?? [])}:\n{requests}{kernel.Output}{kernel.Error}";
+    }
+
     /// <summary>Runs a command in a container, and returns its output.</summary>
     public async Task<string> ExecuteAsync(string container, params string[] command)
     {

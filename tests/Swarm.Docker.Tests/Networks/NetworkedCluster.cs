@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -32,6 +34,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
     private readonly PrivateEngine?[] _engines = new PrivateEngine?[2];
     private readonly EngineContainers?[] _containers = new EngineContainers?[2];
     private readonly IHost?[] _hosts = new IHost?[2];
+    private readonly ConcurrentQueue<string> _warnings = new();
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
@@ -129,7 +132,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
 
     private static string AddressOf(int node) => $"10.99.0.{node + 1}";
 
-    private static async Task UntilBothRespondAsync(string what, Func<Task<string>> request)
+    private async Task UntilBothRespondAsync(string what, Func<Task<string>> request)
     {
         HashSet<string> pages = [];
         string last = "";
@@ -140,7 +143,25 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 last = await request();
                 return last.StartsWith("container ", StringComparison.Ordinal) && pages.Add(last) && pages.Count == 2;
             },
-            () => Task.FromResult($"pages: {string.Join(' ', pages)}, last response: {last}"));
+            async () => $"pages: {string.Join(' ', pages)}, last response: {last}\n{await DescribeAsync()}");
+    }
+
+    private async Task<string> DescribeAsync()
+    {
+        List<string> lines = [.. _warnings.TakeLast(40)];
+        lines.AddRange((await Client.Nodes.ListAsync(cancellationToken: Cancel)).Select(static n =>
+            $"balancers of {n.Description.Hostname}: {string.Join(' ', n.Attachments.SelectMany(static a => a.Addresses))}"));
+        Service web = (await Client.Services.ListAsync(cancellationToken: Cancel)).Single();
+        string address = web.Endpoint.VirtualIps.Single(v => v.NetworkId == web.Spec.Task.Networks[0].Target).Addr.Split('/')[0];
+        for (int node = 0; node < 2; node++)
+        {
+            foreach (string container in await Containers(node).FindAllAsync(Web))
+            {
+                lines.Add($"host{node}, {await Containers(node).DescribeAsync(container, Web, address)}");
+            }
+        }
+
+        return string.Join('\n', lines);
     }
 
     private Task<IReadOnlyList<ApiTask>> TasksAsync() => Client.Tasks.ListAsync(cancellationToken: Cancel);
@@ -149,6 +170,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         string name = $"host{node}";
+        builder.Logging.AddProvider(new WarningLog(name, _warnings));
         builder.Services
             .AddSwarmNode(o =>
             {
@@ -166,14 +188,15 @@ public sealed class NetworkedCluster : IAsyncLifetime
                 o.CallTimeout = TestLimits.Hang;
                 o.SecretsDirectory = Path.Combine(Engine(node).Root, "secrets");
             });
-        builder.Services.AddSingleton<INodeNetworks>(_ =>
+        builder.Services.AddSingleton<INodeNetworks>(services =>
         {
             // The machine of the node is the network namespace in which the object is created.
             using NetworkNamespace machine = NetworkNamespace.Open(Engine(node).NetworkNamespace);
-            return machine.Run(() => new NodeNetworks(new NodeNetworksOptions
+            var options = new NodeNetworksOptions
             {
                 StateDirectory = Path.Combine(_home, name, "networks"), DockerPluginSpecDirectory = Path.Combine(Engine(node).Root, "etc", "plugins"),
-            }));
+            };
+            return machine.Run(() => new NodeNetworks(options, services.GetRequiredService<ILoggerFactory>()));
         });
         IHost host = builder.Build();
         _hosts[node] = host;
@@ -187,6 +210,29 @@ public sealed class NetworkedCluster : IAsyncLifetime
             _hosts[node] = null;
             await host.StopAsync(CancellationToken.None);
             await ((IAsyncDisposable)host).DisposeAsync();
+        }
+    }
+
+    private sealed class WarningLog(string node, ConcurrentQueue<string> lines) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => this;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
+        {
+            if (IsEnabled(logLevel))
+            {
+                lines.Enqueue($"{TimeProvider.System.GetUtcNow():HH:mm:ss.fff} {node}: {formatter(state, exception)} {exception?.Message}");
+            }
+        }
+
+        public void Dispose()
+        {
+            // There is nothing to release.
         }
     }
 }

@@ -107,6 +107,7 @@ public sealed class NetworkedClusterTests(NetworkedCluster cluster) : IClassFixt
         await UntilNoAttachmentsAsync();
         await cluster.UntilServiceRunsAsync();
         await cluster.UntilPublishedAsync(1);
+        await cluster.UntilReachableAsync(1, await cluster.Containers(1).FindAsync(NetworkedCluster.Web));
     }
 
     [Theory]
