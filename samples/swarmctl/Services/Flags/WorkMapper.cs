@@ -118,11 +118,8 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
             SpecFlags.Replace(container.Configs, [.. container.Configs.Where(c => !DataVersion.HasNameOf(c.ConfigName, name))]);
         }
 
-        container.Secrets.AddRange(
-            Files(flags.Secret, flags.AddSecret).Select(static f => new SecretReference { SecretName = f.Name, File = f.ToTarget() }));
-
-        container.Configs.AddRange(
-            Files(flags.Config, flags.AddConfig).Select(static f => new ConfigReference { ConfigName = f.Name, File = f.ToTarget() }));
+        container.Secrets.AddRange(Files(flags.Secret, flags.AddSecret).Select(static f => f.ToSecret()));
+        container.Configs.AddRange(Files(flags.Config, flags.AddConfig).Select(static f => f.ToConfig()));
     }
 
     // Only containers have secret and config references with a target. Other tasks use resource references. The client replaces the names

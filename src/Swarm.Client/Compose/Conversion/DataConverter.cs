@@ -62,19 +62,22 @@ internal static class DataConverter
     /// <param name="names">The names of the stack.</param>
     /// <returns>The names in the cluster, and the files in the container.</returns>
     /// <exception cref="SwarmException">The file does not define the object, or a value is not valid.</exception>
-    public static IEnumerable<(string Name, FileTarget File)> GetReferences(ComposeMap service, string kind, StackNames names) => service
+    public static IEnumerable<FileReference> GetReferences(ComposeMap service, string kind, StackNames names) => service
         .List(kind + "s")
         .Cast<ComposeMap>()
-        .Select(r => (names.GetName(r.At, kind, r.Text("source")), GetTarget(r)))
-        .OrderBy(static r => r.Item1, StringComparer.Ordinal);
+        .Select(r => ConvertReference(r, names.GetName(r.At, kind, r.Text("source"))))
+        .OrderBy(static r => r.Name, StringComparer.Ordinal);
 
-    private static FileTarget GetTarget(ComposeMap reference) => new()
+    private static FileReference ConvertReference(ComposeMap reference, string name)
     {
-        Name = reference.Text("target") is { Length: > 0 } target ? target : reference.Text("source"),
-        Uid = reference.Text("uid") is { Length: > 0 } user ? user : "0",
-        Gid = reference.Text("gid") is { Length: > 0 } group ? group : "0",
-        Mode = reference.Parse("mode", static text => ComposeText.ParseMode(text, ComposeText.MaxPermissions), FileReference.DefaultMode),
-    };
+        var file = new FileReference(name, reference.Text("target", reference.Text("source")));
+        return file with
+        {
+            Uid = reference.Text("uid", file.Uid),
+            Gid = reference.Text("gid", file.Gid),
+            Mode = reference.Parse("mode", static text => ComposeText.ParseMode(text, ComposeText.MaxPermissions), file.Mode),
+        };
+    }
 
     private static Driver? GetTemplating(ComposeMap data) =>
         data.Text("template_driver") is { Length: > 0 } driver ? new Driver { Name = driver } : null;

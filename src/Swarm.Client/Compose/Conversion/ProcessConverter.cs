@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using Swarm.Api.Ext;
 using Swarm.Core;
+using Swarm.Specs;
 
 namespace Swarm.Compose;
 
@@ -27,12 +26,11 @@ internal static class ProcessConverter
 
     /// <summary>Converts a process.</summary>
     /// <param name="service">The long form of the service.</param>
-    /// <param name="task">The task spec. It receives the references to secrets, configs and volumes.</param>
+    /// <param name="spec">The spec of the service. It receives the process, and the references to secrets, configs and volumes.</param>
     /// <param name="names">The names of the stack.</param>
     /// <param name="scope">Collects warnings.</param>
-    /// <returns>The work of the tasks.</returns>
     /// <exception cref="SwarmException">The command is missing, or the file does not define a secret, config or volume.</exception>
-    public static GenericRuntimeSpec Convert(ComposeMap service, TaskSpec task, StackNames names, ComposeScope scope)
+    public static void Apply(ComposeMap service, ServiceSpec spec, StackNames names, ComposeScope scope)
     {
         ComposeMap options = service.Map(Key)!;
         string[] words = [.. options.Texts("command")];
@@ -47,32 +45,27 @@ internal static class ProcessConverter
             scope.Warn(entry.At, "this key is ignored: it works only for containers");
         }
 
-        AddReferences(service, task, names, scope);
-        var process = new ProcessSpec
+        new ServiceBuilder(spec).Process(builder =>
         {
-            Command = words[0],
-            Args = { words[1..] },
-
-            // A name without a value removes a variable of the image, so it has no meaning here.
-            Env = { ContainerConverter.GetEnvironment(service).Where(static v => v.Contains('=', StringComparison.Ordinal)) },
-            Dir = service.Text("working_dir"),
-            User = service.Text("user"),
-            StopSignal = service.Text("stop_signal"),
-            StopGracePeriod = DeployConverter.GetTime(service, "stop_grace_period"),
-            RunningWhenListening = options.Flag("running_when_listening"),
-        };
-        return new GenericRuntimeSpec { Kind = RuntimeNames.Process, Payload = Any.Pack(process) };
+            builder.Command(words[0], words[1..]).Change(process =>
+            {
+                // A name without a value removes a variable of the image, so it has no meaning here.
+                process.Env.AddRange(ContainerConverter.GetEnvironment(service).Where(static v => v.Contains('=', StringComparison.Ordinal)));
+                process.Dir = service.Text("working_dir");
+                process.User = service.Text("user");
+                process.StopSignal = service.Text("stop_signal");
+                process.StopGracePeriod = DeployConverter.GetTime(service, "stop_grace_period");
+                process.RunningWhenListening = options.Flag("running_when_listening");
+            });
+            Array.ForEach([.. DataConverter.GetReferences(service, "secret", names)], secret => builder.Secret(secret.Name));
+            Array.ForEach([.. DataConverter.GetReferences(service, "config", names)], config => builder.Config(config.Name));
+        });
+        AddVolumes(service, spec.Task, names, scope);
     }
 
-    private static void AddReferences(ComposeMap service, TaskSpec task, StackNames names, ComposeScope scope)
+    // Each mount has its own reference, also if two mounts use the same volume. The builder would add only one.
+    private static void AddVolumes(ComposeMap service, TaskSpec task, StackNames names, ComposeScope scope)
     {
-        foreach ((string kind, ResourceType type) in new[] { ("secret", ResourceType.Secret), ("config", ResourceType.Config) })
-        {
-            task.ResourceReferences.AddRange(DataConverter.GetReferences(service, kind, names)
-                .DistinctBy(static r => r.Name)
-                .Select(r => new ResourceReference { ResourceId = r.Name, ResourceType = type }));
-        }
-
         foreach (ComposeMap mount in service.List("volumes").Cast<ComposeMap>())
         {
             if (mount.Text("type") == "cluster")

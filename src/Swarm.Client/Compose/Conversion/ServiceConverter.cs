@@ -29,7 +29,7 @@ internal static class ServiceConverter
         NetworkConverter.Join(entry.Key, service, spec.Task, names);
         if (ProcessConverter.IsProcess(service))
         {
-            spec.Task.Generic = ProcessConverter.Convert(service, spec.Task, names, scope);
+            ProcessConverter.Apply(service, spec, names, scope);
         }
         else
         {

@@ -32,6 +32,9 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     /// <returns>The text. Empty if there is none.</returns>
     public string Text(string key) => (Find(key) as ComposeScalar)?.Text ?? "";
 
+    /// <summary>Gets a text that has a default. An empty text also means the default.</summary>
+    public string Text(string key, string otherwise) => Text(key) is { Length: > 0 } text ? text : otherwise;
+
     /// <summary>Gets a truth value.</summary>
     /// <returns>False if there is none.</returns>
     public bool Flag(string key) => Parse(key, ComposeText.ParseFlag, false);

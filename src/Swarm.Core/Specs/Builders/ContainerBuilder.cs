@@ -107,7 +107,7 @@ public sealed class ContainerBuilder
     public ContainerBuilder Secret(string name, string? file = null)
     {
         Remove(_spec.Secrets, secret => secret.SecretName == name);
-        _spec.Secrets.Add(new SecretReference { SecretName = name, File = CreateFile(name, file) });
+        _spec.Secrets.Add(new FileReference(name, file).ToSecret());
         return this;
     }
 
@@ -118,7 +118,7 @@ public sealed class ContainerBuilder
     public ContainerBuilder Config(string name, string? file = null)
     {
         Remove(_spec.Configs, config => config.ConfigName == name);
-        _spec.Configs.Add(new ConfigReference { ConfigName = name, File = CreateFile(name, file) });
+        _spec.Configs.Add(new FileReference(name, file).ToConfig());
         return this;
     }
 
@@ -226,8 +226,6 @@ public sealed class ContainerBuilder
         ArgumentNullException.ThrowIfNull(credentials);
         return Change(spec => spec.PullOptions = new ContainerSpec.Types.PullOptions { RegistryAuth = credentials.Encode() });
     }
-
-    private static FileTarget CreateFile(string name, string? file) => new FileReference(name, file is not null, file ?? name).ToTarget();
 
     private static void Remove<T>(ICollection<T> items, Func<T, bool> condition)
     {

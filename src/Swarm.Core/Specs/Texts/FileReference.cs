@@ -6,17 +6,35 @@ using Swarm.Core;
 namespace Swarm.Specs;
 
 /// <summary>A secret or config of a task, and its file in a container. Immutable.</summary>
-/// <param name="Name">The name of the secret or config.</param>
-/// <param name="HasFile">True if the user set the name, owner or mode of the file.</param>
-/// <param name="FileName">The name of the file in the container.</param>
-/// <param name="Uid">The id of the user who owns the file.</param>
-/// <param name="Gid">The id of the group that owns the file.</param>
-/// <param name="Mode">The permissions of the file.</param>
-public sealed record FileReference(
-    string Name, bool HasFile, string FileName, string Uid = "0", string Gid = "0", uint Mode = FileReference.DefaultMode)
+public sealed record FileReference
 {
     /// <summary>The permissions 0444: all users can read the file.</summary>
     public const uint DefaultMode = 0x124;
+
+    internal FileReference(string name, string? fileName = null)
+    {
+        Name = name;
+        HasFile = fileName is not null;
+        FileName = fileName ?? name;
+    }
+
+    /// <summary>Gets the name of the secret or config.</summary>
+    public string Name { get; private init; }
+
+    /// <summary>Gets whether the user set the name, owner or mode of the file.</summary>
+    public bool HasFile { get; private init; }
+
+    /// <summary>Gets the name of the file in the container. Default: the name of the secret or config.</summary>
+    public string FileName { get; private init; }
+
+    /// <summary>Gets the id of the user who owns the file. Default: 0.</summary>
+    public string Uid { get; internal init; } = "0";
+
+    /// <summary>Gets the id of the group that owns the file. Default: 0.</summary>
+    public string Gid { get; internal init; } = "0";
+
+    /// <summary>Gets the permissions of the file. Default: <see cref="DefaultMode"/>.</summary>
+    public uint Mode { get; internal init; } = DefaultMode;
 
     /// <summary>Parses references to secrets or configs.</summary>
     /// <param name="text">NAME[:TARGET], separated by commas. Or the fields of one file as KEY=VALUE, separated by commas.</param>
@@ -30,9 +48,15 @@ public sealed record FileReference(
         return hasFields ? [ReadFields(SpecText.SplitFields(text))] : [.. text.Split(',').Select(ReadShort)];
     }
 
-    /// <summary>Creates the description of the file for the task spec.</summary>
+    /// <summary>Creates the reference of a container to this secret.</summary>
     /// <returns>A new message.</returns>
-    public FileTarget ToTarget() => new() { Name = FileName, Uid = Uid, Gid = Gid, Mode = Mode };
+    public SecretReference ToSecret() => new() { SecretName = Name, File = ToTarget() };
+
+    /// <summary>Creates the reference of a container to this config.</summary>
+    /// <returns>A new message.</returns>
+    public ConfigReference ToConfig() => new() { ConfigName = Name, File = ToTarget() };
+
+    private FileTarget ToTarget() => new() { Name = FileName, Uid = Uid, Gid = Gid, Mode = Mode };
 
     private static FileReference ReadShort(string text)
     {
@@ -40,12 +64,12 @@ public sealed record FileReference(
         string name = colon < 0 ? text : text[..colon];
         TextRules.FileForm.Require(name.Length > 0 && !name.Contains('=', StringComparison.Ordinal) && colon != text.Length - 1);
         string file = text[(colon + 1)..];
-        return new FileReference(name, file != name, file);
+        return new FileReference(name, file == name ? null : file);
     }
 
     private static FileReference ReadFields(IEnumerable<string> fields)
     {
-        var file = new FileReference("", HasFile: false, "");
+        var file = new FileReference("");
         foreach (string field in fields)
         {
             (string key, string value) = SpecText.ParsePair(field);
