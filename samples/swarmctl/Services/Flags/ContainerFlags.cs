@@ -76,7 +76,8 @@ internal sealed class ContainerFlags
     /// <summary>Changes a container as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
     /// <param name="container">The container.</param>
-    public void Apply(ParseResult result, ContainerSpec container)
+    /// <param name="builder">The builder that changes this container.</param>
+    public void Apply(ParseResult result, ContainerSpec container, ContainerBuilder builder)
     {
         bool hasProfile = container.Labels.TryGetValue(ContainerSecurity.AppArmorLabel, out string? profile);
         Label.Apply(result, container.Labels);
@@ -105,19 +106,19 @@ internal sealed class ContainerFlags
 
         foreach (string text in result.GetValue(_security) ?? [])
         {
-            SecurityText.Apply(container, WithProfile(text));
+            builder.Security(WithProfile(text));
         }
 
         if (result.GetValue(_credentialSpec) is { } source)
         {
-            SecurityText.Apply(container, "credentialspec=" + source);
+            builder.Security("credentialspec=" + source);
         }
 
         container.ReadOnly = result.GetValue(_readOnly) ?? container.ReadOnly;
         container.PidsLimit = result.GetValue(_maxPids) ?? container.PidsLimit;
         container.OomScoreAdj = result.GetValue(_oomScore) ?? container.OomScoreAdj;
         container.Isolation = result.GetWord<ContainerSpec.Types.Isolation>(_isolation) ?? container.Isolation;
-        container.Healthcheck = Health.Apply(result, container.Healthcheck);
+        Health.Apply(result, builder);
     }
 
     // As in 'docker run', the value is the path of a file with the profile.

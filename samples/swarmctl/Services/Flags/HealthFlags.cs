@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using Swarm.Api;
+using Swarm.Specs;
 using Option = System.CommandLine.Option;
 
 namespace Swarm.Samples.Swarmctl;
@@ -8,9 +8,6 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The flags that configure the health check of a container.</summary>
 internal sealed class HealthFlags
 {
-    private const string Disabled = "NONE";
-    private const string Shell = "CMD-SHELL";
-
     private readonly Option<string?> _command = Flag.Text(
         "--health-cmd", "Shell command that checks the health in the container (empty for the command of the image)", "command");
 
@@ -37,38 +34,29 @@ internal sealed class HealthFlags
 
     /// <summary>Changes a health check as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="current">The current health check; null for the health check of the image.</param>
-    /// <returns>The new health check; null for the health check of the image.</returns>
+    /// <param name="builder">The builder of the container.</param>
     /// <exception cref="Swarm.Core.SwarmException">The flags disable and configure the health check.</exception>
-    public HealthConfig? Apply(ParseResult result, HealthConfig? current)
+    public void Apply(ParseResult result, ContainerBuilder builder)
     {
         Option? set = All.FirstOrDefault(o => o != _disable && result.IsSet(o));
         if (result.GetValue(_disable))
         {
             Cli.Require(set is null, $"use --no-healthcheck or {set?.Name}, not both");
-            return new HealthConfig { Test = { Disabled } };
+            builder.NoHealthCheck();
         }
-
-        if (set is null)
+        else if (set is not null)
         {
-            return current;
+            builder.ChangeHealthCheck(
+                result.GetValue(_command),
+                result.GetValue(_interval),
+                result.GetValue(_timeout),
+                (int?)result.GetValue(_retries),
+                result.GetValue(_startPeriod),
+                result.GetValue(_startInterval));
+            if (result.GetValue(_command) is "")
+            {
+                builder.Change(static container => container.Healthcheck.Test.Clear());
+            }
         }
-
-        HealthConfig health = current?.Clone() ?? new HealthConfig();
-        if (result.GetValue(_command) is { } command)
-        {
-            SpecFlags.Replace(health.Test, command.Length == 0 ? [] : [Shell, command]);
-        }
-        else if (health.Test is [Disabled, ..])
-        {
-            health.Test.Clear();
-        }
-
-        health.Interval = result.GetDuration(_interval) ?? health.Interval;
-        health.Timeout = result.GetDuration(_timeout) ?? health.Timeout;
-        health.Retries = (int)(result.GetValue(_retries) ?? health.Retries);
-        health.StartPeriod = result.GetDuration(_startPeriod) ?? health.StartPeriod;
-        health.StartInterval = result.GetDuration(_startInterval) ?? health.StartInterval;
-        return health;
     }
 }

@@ -80,8 +80,15 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         new WorkMapper(flags, result, RemovedIds).Apply(spec);
         Task(spec.Task, builder);
         flags.Publish.Apply(result, spec);
-        spec.Update = flags.Update.Apply(result, spec.Update);
-        spec.Rollback = flags.Rollback.Apply(result, spec.Rollback);
+        if (flags.Update.IsSet(result))
+        {
+            builder.ChangeUpdate(config => flags.Update.Apply(result, config));
+        }
+
+        if (flags.Rollback.IsSet(result))
+        {
+            builder.ChangeRollback(config => flags.Rollback.Apply(result, config));
+        }
     }
 
     /// <summary>Sets the number of replicas, or the number of tasks that a job must complete. Returns false for the global modes.</summary>

@@ -36,25 +36,20 @@ internal sealed class UpdateFlags(string prefix)
     /// <summary>Gets all flags of this class.</summary>
     public IEnumerable<Option> All => [_parallelism, _delay, _monitor, _maxFailureRatio, _onFailure, _order];
 
+    /// <summary>Checks whether the user set at least one of the flags.</summary>
+    public bool IsSet(ParseResult result) => All.Any(result.IsSet);
+
     /// <summary>Changes a configuration as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
-    /// <param name="current">The current configuration; null for none.</param>
-    /// <returns>The new configuration; null if there was none and the user set no flag.</returns>
-    public UpdateConfig? Apply(ParseResult result, UpdateConfig? current)
+    /// <param name="config">The configuration.</param>
+    public void Apply(ParseResult result, UpdateConfig config)
     {
-        if (!All.Any(result.IsSet))
-        {
-            return current;
-        }
-
-        UpdateConfig config = current?.Clone() ?? new UpdateConfig { Parallelism = 1 };
         config.Parallelism = result.GetValue(_parallelism) ?? config.Parallelism;
         config.Delay = result.GetDuration(_delay) ?? config.Delay;
         config.Monitor = result.GetDuration(_monitor) ?? config.Monitor;
         config.MaxFailureRatio = result.GetValue(_maxFailureRatio) ?? config.MaxFailureRatio;
         config.FailureAction = result.GetWord<UpdateConfig.Types.FailureAction>(_onFailure) ?? config.FailureAction;
         config.Order = result.GetWord<UpdateConfig.Types.UpdateOrder>(_order) ?? config.Order;
-        return config;
     }
 
     private static string WithArticle(string prefix) => prefix == "update" ? "an update" : $"a {prefix}";

@@ -81,7 +81,7 @@ internal sealed class WorkMapper(ServiceFlags flags, ParseResult result, IReadOn
         Array.ForEach(result.GetValue(flags.RemoveCapability) ?? [], name => builder.DropCapability(name));
 
         SetMounts(container);
-        flags.Container.Apply(result, container);
+        flags.Container.Apply(result, container, builder);
     }
 
     private void SetLimits(ContainerSpec container)

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Specs;
 using Isolation = Swarm.Api.ContainerSpec.Types.Isolation;
@@ -35,23 +34,28 @@ internal static class ContainerConverter
             OpenStdin = service.Flag("stdin_open"),
             ReadOnly = service.Flag("read_only"),
             StopSignal = service.Text("stop_signal"),
-            StopGracePeriod = DeployConverter.GetTime(service, "stop_grace_period"),
+            StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period")),
             Isolation = service.Word("isolation", Isolation.Default),
             Hosts = { service.Texts("extra_hosts").Select(ConvertHost) },
             DnsConfig = ConvertDns(service),
-            Healthcheck = service.Map("healthcheck") is { } check ? ConvertHealth(check) : null,
             OomScoreAdj = service.Parse("oom_score_adj", ComposeText.ParseSigned, 0L),
 
             // In Compose files, -1 means no limit.
             PidsLimit = Math.Max(0, limits?.Parse("pids", ComposeText.ParseSigned, 0L) ?? 0),
             Privileges = new Privileges(),
         };
+        var builder = new ContainerBuilder(spec);
+        if (service.Map("healthcheck") is { } check)
+        {
+            SetHealthCheck(check, builder);
+        }
+
         names.AddLabels(spec.Labels, service.Map("labels"));
         StackNames.AddAll(spec.Sysctls, service.Map("sysctls"));
         spec.Mounts.AddRange(service.List("volumes").Cast<ComposeMap>().Select(m => MountConverter.Convert(m, names, scope)));
         spec.Secrets.AddRange(DataConverter.GetReferences(service, "secret", names).Select(static s => s.ToSecret()));
         spec.Configs.AddRange(DataConverter.GetReferences(service, "config", names).Select(static c => c.ToConfig()));
-        new ServiceBuilder(target).Container(builder => SetLimits(service, builder));
+        SetLimits(service, builder);
         SetSecurity(service, spec, names, scope);
     }
 
@@ -78,7 +82,7 @@ internal static class ContainerConverter
         return dns.Nameservers.Count + dns.Search.Count + dns.Options.Count == 0 ? null : dns;
     }
 
-    private static HealthConfig ConvertHealth(ComposeMap check)
+    private static void SetHealthCheck(ComposeMap check, ContainerBuilder builder)
     {
         bool isDisabled = check.Flag("disable");
         if (isDisabled && check.List("test").Count > 0)
@@ -86,18 +90,13 @@ internal static class ContainerConverter
             throw check.Reject("the health check is disabled, but it has a test: remove one of the keys disable and test");
         }
 
-        return new HealthConfig
-        {
-            Test = { isDisabled ? ["NONE"] : check.Texts("test") },
-            Interval = GetTime("interval"),
-            Timeout = GetTime("timeout"),
-            Retries = isDisabled ? 0 : (int)Math.Min(int.MaxValue, check.Parse("retries", ComposeText.ParseNumber, 0UL)),
-            StartPeriod = GetTime("start_period"),
-            StartInterval = GetTime("start_interval"),
-        };
+        ComposeMap values = isDisabled ? ComposeMap.Empty : check;
+        int retries = (int)Math.Min(int.MaxValue, values.Parse("retries", ComposeText.ParseNumber, 0UL));
+        builder.ChangeHealthCheck(command: null, Time("interval"), Time("timeout"), retries, Time("start_period"), Time("start_interval"));
+        builder.Change(spec => spec.Healthcheck.Test.AddRange(isDisabled ? [ContainerBuilder.NoTest] : check.Texts("test")));
 
         // Docker stores 0 for missing times.
-        Duration GetTime(string key) => (isDisabled ? null : DeployConverter.GetTime(check, key)) ?? new Duration();
+        TimeSpan Time(string key) => values.Time(key) ?? TimeSpan.Zero;
     }
 
     private static void SetLimits(ComposeMap service, ContainerBuilder builder)

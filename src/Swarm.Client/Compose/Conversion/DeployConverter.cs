@@ -1,10 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Specs;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
-using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
-using UpdateOrder = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.Compose;
 
@@ -18,10 +15,19 @@ internal static class DeployConverter
     /// <exception cref="Swarm.Core.SwarmException">A value is not valid.</exception>
     public static void Apply(ComposeMap service, ComposeMap deploy, ServiceSpec spec)
     {
-        SetMode(deploy, spec);
-        spec.Update = ConvertUpdate(deploy.Map("update_config"));
-        spec.Rollback = ConvertUpdate(deploy.Map("rollback_config"));
-        spec.Task.Restart = deploy.Map("restart_policy") is { } policy ? ConvertRestart(policy) : ConvertRestart(service.Text("restart"));
+        var builder = new ServiceBuilder(spec);
+        SetMode(deploy, builder);
+        if (deploy.Map("update_config") is { } update)
+        {
+            builder.ChangeUpdate(config => SetUpdate(update, config));
+        }
+
+        if (deploy.Map("rollback_config") is { } rollback)
+        {
+            builder.ChangeRollback(config => SetUpdate(rollback, config));
+        }
+
+        SetRestart(deploy.Map("restart_policy"), service.Text("restart"), builder);
         spec.Task.Placement = ConvertPlacement(deploy.Map("placement") ?? ComposeMap.Empty);
         spec.Task.Resources = new ResourceRequirements
         {
@@ -30,12 +36,7 @@ internal static class DeployConverter
         };
     }
 
-    /// <summary>Gets a duration.</summary>
-    /// <returns>The duration. Null if there is none.</returns>
-    public static Duration? GetTime(ComposeMap map, string key) =>
-        map.Find(key) is ComposeScalar time ? Duration.FromTimeSpan(time.Parse(GoDuration.Parse)) : null;
-
-    private static void SetMode(ComposeMap deploy, ServiceSpec spec)
+    private static void SetMode(ComposeMap deploy, ServiceBuilder builder)
     {
         string mode = deploy.Text("mode");
         ulong replicas = deploy.Parse("replicas", ComposeText.ParseNumber, 1UL);
@@ -44,47 +45,40 @@ internal static class DeployConverter
             throw given.Reject($"the mode {mode} has one task on each node: remove this key, or use another mode");
         }
 
-        new ServiceBuilder(spec).Mode(mode, replicas);
+        builder.Mode(mode, replicas);
     }
 
-    private static UpdateConfig? ConvertUpdate(ComposeMap? config)
+    private static void SetUpdate(ComposeMap section, UpdateConfig config)
     {
-        if (config is null)
-        {
-            return null;
-        }
+        config.Parallelism = section.Parse("parallelism", ComposeText.ParseNumber, config.Parallelism);
+        config.Delay = GoDuration.ToMessage(section.Time("delay") ?? TimeSpan.Zero);
 
-        TimeSpan monitor = config.Parse("monitor", GoDuration.Parse, TimeSpan.Zero);
-        return new UpdateConfig
-        {
-            Parallelism = config.Parse("parallelism", ComposeText.ParseNumber, 1UL),
-            Delay = GetTime(config, "delay") ?? new Duration(),
-
-            // As in Docker, 0 means the default time.
-            Monitor = monitor == TimeSpan.Zero ? null : Duration.FromTimeSpan(monitor),
-            MaxFailureRatio = config.Parse("max_failure_ratio", SpecText.ParseRatio, 0F),
-            FailureAction = config.Word("failure_action", FailureAction.Pause),
-            Order = config.Word("order", UpdateOrder.StopFirst),
-        };
+        // As in Docker, 0 means the default time.
+        config.Monitor = section.Time("monitor") is { Ticks: not 0 } monitor ? GoDuration.ToMessage(monitor) : null;
+        config.MaxFailureRatio = section.Parse("max_failure_ratio", SpecText.ParseRatio, config.MaxFailureRatio);
+        config.FailureAction = section.Word("failure_action", config.FailureAction);
+        config.Order = section.Word("order", config.Order);
     }
-
-    private static RestartPolicy ConvertRestart(ComposeMap policy) => new()
-    {
-        Condition = policy.Word("condition", Condition.Any),
-        Delay = GetTime(policy, "delay"),
-        MaxAttempts = policy.Parse("max_attempts", ComposeText.ParseNumber, 0UL),
-        Window = GetTime(policy, "window"),
-    };
 
     // The key "restart" is for containers on one machine. It has an effect if there is no policy for the cluster.
-    private static RestartPolicy? ConvertRestart(string restart) => restart.Split(':') switch
+    private static void SetRestart(ComposeMap? policy, string restart, ServiceBuilder builder)
     {
-        ["no"] => new RestartPolicy { Condition = Condition.None },
-        ["always" or "unless-stopped"] => new RestartPolicy { Condition = Condition.Any },
-        ["on-failure"] => new RestartPolicy { Condition = Condition.OnFailure },
-        ["on-failure", var attempts] => new RestartPolicy { Condition = Condition.OnFailure, MaxAttempts = ComposeText.ParseNumber(attempts) },
-        _ => null,
-    };
+        if (policy is not null)
+        {
+            ulong attempts = policy.Parse("max_attempts", ComposeText.ParseNumber, 0UL);
+            builder.Restart(SpecText.ParseWord<Condition>(policy.Text("condition")), policy.Time("delay"), attempts, policy.Time("window"));
+            return;
+        }
+
+        _ = restart.Split(':') switch
+        {
+            ["no"] => builder.NeverRestart(),
+            ["always" or "unless-stopped"] => builder.RestartAlways(),
+            ["on-failure"] => builder.RestartOnFailure(),
+            ["on-failure", var number] => builder.Restart(Condition.OnFailure, maxAttempts: ComposeText.ParseNumber(number)),
+            _ => builder,
+        };
+    }
 
     private static Placement ConvertPlacement(ComposeMap placement)
     {

@@ -54,7 +54,7 @@ internal static class ProcessConverter
                 process.Dir = service.Text("working_dir");
                 process.User = service.Text("user");
                 process.StopSignal = service.Text("stop_signal");
-                process.StopGracePeriod = DeployConverter.GetTime(service, "stop_grace_period");
+                process.StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period"));
                 process.RunningWhenListening = options.Flag("running_when_listening");
             });
             Array.ForEach([.. DataConverter.GetReferences(service, "secret", names)], secret => builder.Secret(secret.Name));

@@ -19,7 +19,7 @@ internal static class ServiceShape
     {
         // A text is a shell command.
         ["test"] = static (node, scope) => node is ComposeScalar
-            ? new ComposeList(node.At, [new ComposeScalar(node.At, "CMD-SHELL"), node], node.Merge) : Shapes.Texts(node, scope),
+            ? new ComposeList(node.At, [new ComposeScalar(node.At, ContainerBuilder.ShellTest), node], node.Merge) : Shapes.Texts(node, scope),
         ["interval"] = Shapes.Duration,
         ["timeout"] = Shapes.Duration,
         ["retries"] = Shapes.Number,

@@ -39,6 +39,10 @@ internal sealed class ComposeMap(ComposePosition at, IReadOnlyList<ComposeEntry>
     /// <returns>False if there is none.</returns>
     public bool Flag(string key) => Parse(key, ComposeText.ParseFlag, false);
 
+    /// <summary>Gets a duration.</summary>
+    /// <returns>The duration. Null if there is none.</returns>
+    public TimeSpan? Time(string key) => (Find(key) as ComposeScalar)?.Parse(GoDuration.Parse);
+
     /// <summary>Gets the value with the name of a word. The shape of the key has checked the word.</summary>
     public T Word<T>(string key, T otherwise)
         where T : struct, Enum => SpecText.ParseWord<T>(Text(key)) ?? otherwise;

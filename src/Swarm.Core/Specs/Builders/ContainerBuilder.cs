@@ -10,6 +10,12 @@ namespace Swarm.Specs;
 /// <summary>Sets the options of containers. <see cref="ServiceBuilder.Container"/> creates it. Not thread-safe.</summary>
 public sealed class ContainerBuilder
 {
+    /// <summary>The test that disables the health check of the image.</summary>
+    internal const string NoTest = "NONE";
+
+    /// <summary>The first word of a test that is a shell command.</summary>
+    internal const string ShellTest = "CMD-SHELL";
+
     private readonly ContainerSpec _spec;
 
     internal ContainerBuilder(ContainerSpec spec) => _spec = spec;
@@ -209,14 +215,47 @@ public sealed class ContainerBuilder
     /// <param name="retries">The number of failures in a row until the task fails. 0 means the default of the engine, which is 3.</param>
     /// <param name="startPeriod">The time after the start in which failures do not count. Default: none.</param>
     /// <returns>This builder.</returns>
-    public ContainerBuilder HealthCheck(string command, TimeSpan? interval = null, int retries = 0, TimeSpan? startPeriod = null) =>
-        Change(spec => spec.Healthcheck = new HealthConfig
+    public ContainerBuilder HealthCheck(string command, TimeSpan? interval = null, int retries = 0, TimeSpan? startPeriod = null)
+    {
+        ArgumentNullException.ThrowIfNull(command);
+        _spec.Healthcheck = null;
+        return ChangeHealthCheck(command, interval, retries: retries, startPeriod: startPeriod);
+    }
+
+    /// <summary>Changes the health check, and enables it if it was disabled. Values that are null do not change.</summary>
+    /// <param name="command">A shell command in the container. A new health check uses the command of the image.</param>
+    /// <param name="interval">The time between two checks.</param>
+    /// <param name="timeout">The maximum time of one check.</param>
+    /// <param name="retries">The number of failures in a row until the task fails.</param>
+    /// <param name="startPeriod">The time after the start in which failures do not count.</param>
+    /// <param name="startInterval">The time between two checks in the start period.</param>
+    /// <returns>This builder.</returns>
+    public ContainerBuilder ChangeHealthCheck(
+        string? command = null,
+        TimeSpan? interval = null,
+        TimeSpan? timeout = null,
+        int? retries = null,
+        TimeSpan? startPeriod = null,
+        TimeSpan? startInterval = null)
+    {
+        HealthConfig health = _spec.Healthcheck ??= new HealthConfig();
+        if (command is not null || health.Test is [NoTest, ..])
         {
-            Test = { "CMD-SHELL", command },
-            Interval = interval is { } time ? Duration.FromTimeSpan(time) : null,
-            Retries = retries,
-            StartPeriod = startPeriod is { } period ? Duration.FromTimeSpan(period) : null,
-        });
+            health.Test.Clear();
+            health.Test.AddRange(command is null ? [] : [ShellTest, command]);
+        }
+
+        health.Interval = GoDuration.ToMessage(interval) ?? health.Interval;
+        health.Timeout = GoDuration.ToMessage(timeout) ?? health.Timeout;
+        health.Retries = retries ?? health.Retries;
+        health.StartPeriod = GoDuration.ToMessage(startPeriod) ?? health.StartPeriod;
+        health.StartInterval = GoDuration.ToMessage(startInterval) ?? health.StartInterval;
+        return this;
+    }
+
+    /// <summary>Disables the health check, also the health check of the image.</summary>
+    /// <returns>This builder.</returns>
+    public ContainerBuilder NoHealthCheck() => Change(static spec => spec.Healthcheck = new HealthConfig { Test = { NoTest } });
 
     /// <summary>Sets the credentials with which the nodes pull the image.</summary>
     /// <param name="credentials">The credentials.</param>

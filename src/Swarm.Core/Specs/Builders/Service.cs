@@ -13,13 +13,12 @@ public static class Service
     /// <param name="replicas">The number of tasks. Must not be negative. Default: 1.</param>
     /// <returns>A builder. Define the work next, for example with <see cref="ServiceBuilder.Image"/>.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
-    public static ServiceBuilder Replicated(string name, int replicas = 1) =>
-        Create(name, new ServiceSpec { Replicated = new ReplicatedService() }).Replicas(replicas);
+    public static ServiceBuilder Replicated(string name, int replicas = 1) => Create(name).Mode("replicated").Replicas(replicas);
 
     /// <summary>Creates a service with one task on each suitable node.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
     /// <returns>A builder. Define the work next, for example with <see cref="ServiceBuilder.Image"/>.</returns>
-    public static ServiceBuilder Global(string name) => Create(name, new ServiceSpec { Global = new GlobalService() });
+    public static ServiceBuilder Global(string name) => Create(name).Mode("global");
 
     /// <summary>Creates a job whose tasks run until they complete. Each change of a job starts it again.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
@@ -30,16 +29,15 @@ public static class Service
     public static ServiceBuilder ReplicatedJob(string name, int completions = 1, int? maxConcurrent = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(completions);
-        int concurrent = maxConcurrent ?? completions;
-        ArgumentOutOfRangeException.ThrowIfNegative(concurrent, nameof(maxConcurrent));
-        var job = new ReplicatedJob { TotalCompletions = (ulong)completions, MaxConcurrent = (ulong)concurrent };
-        return Create(name, new ServiceSpec { ReplicatedJob = job });
+        ArgumentOutOfRangeException.ThrowIfNegative(maxConcurrent ?? 0, nameof(maxConcurrent));
+        ServiceBuilder job = Create(name).Mode("replicated-job", (ulong)completions);
+        return maxConcurrent is { } max ? job.Change(spec => spec.ReplicatedJob.MaxConcurrent = (ulong)max) : job;
     }
 
     /// <summary>Creates a job that runs one task to its completion on each suitable node. Each change of a job starts it again.</summary>
     /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
     /// <returns>A builder. Define the work next, for example with <see cref="ServiceBuilder.Image"/>.</returns>
-    public static ServiceBuilder GlobalJob(string name) => Create(name, new ServiceSpec { GlobalJob = new GlobalJob() });
+    public static ServiceBuilder GlobalJob(string name) => Create(name).Mode("global-job");
 
     /// <summary>Creates a builder that changes an existing spec. Settings that the builder does not know stay the same.</summary>
     /// <param name="spec">The spec. It does not change.</param>
@@ -50,10 +48,9 @@ public static class Service
         return new ServiceBuilder(spec.Clone());
     }
 
-    private static ServiceBuilder Create(string name, ServiceSpec spec)
+    private static ServiceBuilder Create(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        spec.Annotations = new Annotations { Name = name };
-        return new ServiceBuilder(spec);
+        return new ServiceBuilder(new ServiceSpec { Annotations = new Annotations { Name = name } });
     }
 }

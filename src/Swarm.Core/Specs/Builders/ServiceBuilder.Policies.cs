@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Core;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
@@ -41,9 +40,9 @@ public sealed partial class ServiceBuilder
     {
         RestartPolicy policy = TaskSpec.Restart ??= new RestartPolicy { Condition = Condition.Any };
         policy.Condition = condition ?? policy.Condition;
-        policy.Delay = ToDuration(delay) ?? policy.Delay;
+        policy.Delay = GoDuration.ToMessage(delay) ?? policy.Delay;
         policy.MaxAttempts = maxAttempts ?? policy.MaxAttempts;
-        policy.Window = ToDuration(window) ?? policy.Window;
+        policy.Window = GoDuration.ToMessage(window) ?? policy.Window;
         return this;
     }
 
@@ -75,9 +74,9 @@ public sealed partial class ServiceBuilder
     /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
     public ServiceBuilder Update(int? parallelism = null, TimeSpan? delay = null, bool? startFirst = null, bool? rollBackOnFailure = null)
     {
-        UpdateConfig update = _spec.Update ??= new UpdateConfig { Parallelism = 1 };
+        UpdateConfig update = _spec.Update ??= NewUpdateConfig();
         update.Parallelism = ToNumber(parallelism, nameof(parallelism)) ?? update.Parallelism;
-        update.Delay = ToDuration(delay) ?? update.Delay;
+        update.Delay = GoDuration.ToMessage(delay) ?? update.Delay;
         update.Order = startFirst switch
         {
             true => UpdateConfig.Types.UpdateOrder.StartFirst,
@@ -90,6 +89,26 @@ public sealed partial class ServiceBuilder
             false => UpdateConfig.Types.FailureAction.Pause,
             null => update.FailureAction,
         };
+        return this;
+    }
+
+    /// <summary>Changes any setting of updates. New settings replace one task at a time.</summary>
+    /// <param name="change">Changes the message in place.</param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder ChangeUpdate(Action<UpdateConfig> change)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        change(_spec.Update ??= NewUpdateConfig());
+        return this;
+    }
+
+    /// <summary>Changes any setting of rollbacks. New settings replace one task at a time.</summary>
+    /// <param name="change">Changes the message in place.</param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder ChangeRollback(Action<UpdateConfig> change)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        change(_spec.Rollback ??= NewUpdateConfig());
         return this;
     }
 
@@ -174,7 +193,7 @@ public sealed partial class ServiceBuilder
         return (ulong?)value;
     }
 
-    private static Duration? ToDuration(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
+    private static UpdateConfig NewUpdateConfig() => new() { Parallelism = 1 };
 
     private void RequireJob()
     {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Text;
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Core;
 
 namespace Swarm.Specs;
@@ -98,6 +99,9 @@ public static class GoDuration
 
         return result.Append(Number(seconds)).Append('s').ToString();
     }
+
+    /// <summary>Converts a duration to its form in a spec. Null stays null.</summary>
+    internal static Duration? ToMessage(TimeSpan? time) => time is { } value ? Duration.FromTimeSpan(value) : null;
 
     private static string Number(decimal value) => value.ToString("0.#########", CultureInfo.InvariantCulture);
 
