@@ -36,7 +36,9 @@ internal static class ContainerConverter
             StopSignal = service.Text("stop_signal"),
             StopGracePeriod = GoDuration.ToMessage(service.Time("stop_grace_period")),
             Isolation = service.Word("isolation", Isolation.Default),
-            Hosts = { service.Texts("extra_hosts").Select(ConvertHost) },
+
+            // The address can also be "host-gateway", so it is not checked.
+            Hosts = { service.Texts("extra_hosts").Select(TaskText.ToHostLine) },
             DnsConfig = ConvertDns(service),
             OomScoreAdj = service.Parse("oom_score_adj", ComposeText.ParseSigned, 0L),
 
@@ -65,13 +67,6 @@ internal static class ContainerConverter
     public static IEnumerable<string> GetEnvironment(ComposeMap service) => (service.Map("environment")?.Entries ?? [])
         .Select(static e => e.Value.IsNull ? e.Key : $"{e.Key}={((ComposeScalar)e.Value).Text}")
         .Order(StringComparer.Ordinal);
-
-    // The address can also be "host-gateway", so it is not checked.
-    private static string ConvertHost(string host)
-    {
-        string[] parts = host.Split(':', 2);
-        return $"{parts[1]} {parts[0]}";
-    }
 
     private static ContainerSpec.Types.DNSConfig? ConvertDns(ComposeMap service)
     {

@@ -26,8 +26,7 @@ internal static class DataConverter
         };
         if (secret.Text("driver") is { Length: > 0 } driver)
         {
-            spec.Driver = new Driver { Name = driver };
-            StackNames.AddAll(spec.Driver.Options, secret.Map("driver_opts"));
+            spec.Driver = StackNames.ToDriver(driver, secret.Map("driver_opts"));
         }
         else
         {

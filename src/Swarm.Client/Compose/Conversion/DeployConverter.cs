@@ -80,20 +80,12 @@ internal static class DeployConverter
         };
     }
 
-    private static Placement ConvertPlacement(ComposeMap placement)
+    private static Placement ConvertPlacement(ComposeMap placement) => new()
     {
-        var converted = new Placement
-        {
-            Constraints = { placement.Texts("constraints") },
-            MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
-        };
-        foreach (ComposeMap preference in placement.List("preferences").Cast<ComposeMap>())
-        {
-            converted.Preferences.Add(new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = preference.Text("spread") } });
-        }
-
-        return converted;
-    }
+        Constraints = { placement.Texts("constraints") },
+        Preferences = { placement.List("preferences").Cast<ComposeMap>().Select(static p => TaskText.ToPreference(p.Text("spread"))) },
+        MaxReplicas = placement.Parse("max_replicas_per_node", ComposeText.ParseNumber, 0UL),
+    };
 
     private static Resources? ConvertResources(ComposeMap? section)
     {
@@ -110,13 +102,7 @@ internal static class DeployConverter
         foreach (ComposeMap item in section.List("generic_resources").Cast<ComposeMap>())
         {
             ComposeMap count = item.Map("discrete_resource_spec") ?? throw item.Reject("the key discrete_resource_spec is missing");
-            resources.Generic.Add(new GenericResource
-            {
-                DiscreteResourceSpec = new DiscreteGenericResource
-                {
-                    Kind = count.Text("kind"), Value = count.Parse("value", ComposeText.ParseSigned, 0L),
-                },
-            });
+            resources.Generic.Add(TaskText.ToResource(count.Text("kind"), count.Parse("value", ComposeText.ParseSigned, 0L)));
         }
 
         return resources;

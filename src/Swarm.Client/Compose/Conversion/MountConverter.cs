@@ -88,18 +88,14 @@ internal static class MountConverter
             : names.GetName(mount.At, Kind, source);
     }
 
-    // The same names as the flag bind-recursive of docker service create.
     private static Mount.Types.BindOptions ConvertBind(ComposeMap options)
     {
-        string recursive = options.Text("recursive");
-        return new Mount.Types.BindOptions
+        var bind = new Mount.Types.BindOptions
         {
-            Propagation = options.Parse("propagation", static p => Enum.Parse<Propagation>(p, ignoreCase: true), Propagation.Rprivate),
-            Createmountpoint = options.Flag("create_host_path"),
-            Nonrecursive = recursive == "disabled",
-            Readonlynonrecursive = recursive == "writable",
-            Readonlyforcerecursive = recursive == "readonly",
+            Propagation = options.Word("propagation", Propagation.Rprivate), Createmountpoint = options.Flag("create_host_path"),
         };
+        MountText.SetRecursion(bind, options.Text("recursive"));
+        return bind;
     }
 
     private static void RequireOptions(ComposeMap mount, string section, bool isPossible)
@@ -128,8 +124,7 @@ internal static class MountConverter
         names.AddLabels(options.Labels, definition.Map("labels"));
         if (definition.Text("driver").Length > 0 || definition.Map("driver_opts") is not null)
         {
-            options.DriverConfig = new Driver { Name = definition.Text("driver") };
-            StackNames.AddAll(options.DriverConfig.Options, definition.Map("driver_opts"));
+            options.DriverConfig = StackNames.ToDriver(definition.Text("driver"), definition.Map("driver_opts"));
         }
     }
 }

@@ -33,30 +33,19 @@ internal static class NetworkConverter
     /// <summary>Connects the tasks of a service to its networks.</summary>
     /// <param name="key">The key of the service. Other services in the same network find it by this name.</param>
     /// <param name="service">The long form of the service.</param>
-    /// <param name="task">The task spec of the service. It changes.</param>
+    /// <param name="spec">The spec of the service. It changes.</param>
     /// <param name="names">The names of the stack.</param>
     /// <exception cref="SwarmException">The file does not define a network.</exception>
-    public static void Join(string key, ComposeMap service, TaskSpec task, StackNames names)
+    public static void Join(string key, ComposeMap service, ServiceSpec spec, StackNames names)
     {
-        var attachments = new List<NetworkAttachmentConfig>();
-        foreach (ComposeEntry network in GetNetworks(service))
+        IEnumerable<(string Name, ComposeMap Options)> networks =
+            GetNetworks(service).Select(n => (names.GetName(n.Key, Find(n, names)), (ComposeMap)n.Value));
+        foreach ((string name, ComposeMap options) in networks.OrderBy(static n => n.Name, StringComparer.Ordinal))
         {
-            var options = (ComposeMap)network.Value;
-            var attachment = new NetworkAttachmentConfig
-            {
-                Target = names.GetName(network.Key, Find(network, names)),
-                Aliases = { options.Texts("aliases") },
-            };
-            StackNames.AddAll(attachment.DriverAttachmentOpts, options.Map("driver_opts"));
-            if (!_withoutNames.Contains(attachment.Target))
-            {
-                attachment.Aliases.Add(key);
-            }
-
-            attachments.Add(attachment);
+            string[] aliases = [.. options.Texts("aliases")];
+            new ServiceBuilder(spec).Network(name, _withoutNames.Contains(name) ? aliases : [.. aliases, key]);
+            StackNames.AddAll(spec.Task.Networks[^1].DriverAttachmentOpts, options.Map("driver_opts"));
         }
-
-        task.Networks.AddRange(attachments.OrderBy(static a => a.Target, StringComparer.Ordinal));
     }
 
     /// <summary>Converts a network.</summary>
@@ -70,16 +59,14 @@ internal static class NetworkConverter
         var spec = new NetworkSpec
         {
             Annotations = names.Annotate(names.GetName(key, network), network.Map("labels")),
-            DriverConfig = new Driver { Name = network.Text("driver") is { Length: > 0 } driver ? driver : NetworkObjects.Overlay },
+            DriverConfig = StackNames.ToDriver(network.Text("driver", NetworkObjects.Overlay), network.Map("driver_opts")),
             Attachable = network.Flag("attachable"),
             Internal = network.Flag("internal"),
             Ipv6Enabled = network.Flag("enable_ipv6"),
         };
-        StackNames.AddAll(spec.DriverConfig.Options, network.Map("driver_opts"));
         if (network.Map("ipam") is { } ipam && (ipam.Text("driver").Length > 0 || ipam.List("config").Count > 0))
         {
-            string name = ipam.Text("driver") is { Length: > 0 } given ? given : NetworkObjects.DefaultAddressDriver;
-            spec.Ipam = new IPAMOptions { Driver = new Driver { Name = name } };
+            spec.Ipam = new IPAMOptions { Driver = new Driver { Name = ipam.Text("driver", NetworkObjects.DefaultAddressDriver) } };
             foreach (ComposeMap config in ipam.List("config").Cast<ComposeMap>())
             {
                 new NetworkBuilder(spec).Subnet(config.Text("subnet"), config.Text("gateway"), config.Text("ip_range"));

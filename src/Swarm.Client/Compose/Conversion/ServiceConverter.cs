@@ -26,7 +26,7 @@ internal static class ServiceConverter
             Endpoint = new EndpointSpec { Mode = deploy.Word("endpoint_mode", EndpointSpec.Types.ResolutionMode.Vip) },
         };
         DeployConverter.Apply(service, deploy, spec);
-        NetworkConverter.Join(entry.Key, service, spec.Task, names);
+        NetworkConverter.Join(entry.Key, service, spec, names);
         if (ProcessConverter.IsProcess(service))
         {
             ProcessConverter.Apply(service, spec, names, scope);
@@ -35,23 +35,11 @@ internal static class ServiceConverter
         {
             spec.Annotations.Labels[StackLabels.Image] = service.Text("image");
             ContainerConverter.Apply(service, names, scope, spec);
-            spec.Task.LogDriver = ConvertLogging(service.Map("logging"));
+            spec.Task.LogDriver = service.Map("logging") is { } log ? StackNames.ToDriver(log.Text("driver"), log.Map("options")) : null;
         }
 
         Publish(service, spec);
         return spec;
-    }
-
-    private static Driver? ConvertLogging(ComposeMap? logging)
-    {
-        if (logging is null)
-        {
-            return null;
-        }
-
-        var driver = new Driver { Name = logging.Text("driver") };
-        StackNames.AddAll(driver.Options, logging.Map("options"));
-        return driver;
     }
 
     // As in Docker, the order in the file does not matter. So another order does not restart the tasks.
@@ -77,13 +65,8 @@ internal static class ServiceConverter
             Name = port.Text("name"),
             TargetPort = port.Parse("target", PortText.ReadNumber, 0U),
             PublishedPort = port.Parse("published", PortText.ReadNumber, 0U),
-            Protocol = port.Text("protocol") switch
-            {
-                "udp" => PortConfig.Types.Protocol.Udp,
-                "sctp" => PortConfig.Types.Protocol.Sctp,
-                _ => PortConfig.Types.Protocol.Tcp,
-            },
-            PublishMode = port.Text("mode") == "host" ? PortConfig.Types.PublishMode.Host : PortConfig.Types.PublishMode.Ingress,
+            Protocol = port.Parse("protocol", PortText.ReadProtocol, PortConfig.Types.Protocol.Tcp),
+            PublishMode = port.Parse("mode", PortText.ReadMode, PortConfig.Types.PublishMode.Ingress),
         };
         IPAddress? address = port.Parse<IPAddress?>("host_ip", NetworkText.ParseAddress, null);
         return new PortPublication(config, new PublishOptions(HostAddress: address));

@@ -66,6 +66,16 @@ internal sealed class StackNames(string stack, ComposeMap file)
         target[StackLabels.Namespace] = stack;
     }
 
+    /// <summary>Creates a driver with its options.</summary>
+    /// <param name="name">The name of the driver.</param>
+    /// <param name="options">The options in the file, or null.</param>
+    public static Driver ToDriver(string name, ComposeMap? options)
+    {
+        var driver = new Driver { Name = name };
+        AddAll(driver.Options, options);
+        return driver;
+    }
+
     /// <summary>Copies a mapping of texts.</summary>
     /// <param name="target">Receives the texts.</param>
     /// <param name="source">The mapping in the file, or null.</param>

@@ -66,7 +66,7 @@ public sealed partial class ServiceBuilder
             reservations.Generic.Remove(existing);
         }
 
-        reservations.Generic.Add(new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } });
+        reservations.Generic.Add(TaskText.ToResource(kind, count));
         return this;
     }
 

@@ -67,6 +67,16 @@ public static class MountText
     /// <param name="octal">An octal number, for example 1777.</param>
     /// <returns>The mode with the bits of Unix. Docker Engines need it in this form.</returns>
     internal static uint ReadMode(string octal) => SpecText.ParseMode(octal, "7777");
+
+    /// <summary>Sets what happens to the mounts below a bound path.</summary>
+    /// <returns>False if the word is unknown. It then has the effect of <c>enabled</c>.</returns>
+    internal static bool SetRecursion(Mount.Types.BindOptions options, string word)
+    {
+        options.Nonrecursive = word == "disabled";
+        options.Readonlynonrecursive = word == "writable";
+        options.Readonlyforcerecursive = word == "readonly";
+        return word is "enabled" or "disabled" or "writable" or "readonly";
+    }
 }
 
 /// <summary>Parses mounts in the long format of Docker: type=volume,source=data,target=/data.</summary>
@@ -131,10 +141,7 @@ internal static class MountFields
                 (mount.BindOptions ??= new()).Nonrecursive = IsTrue(key, value);
                 return true;
             case "bind-recursive":
-                (mount.BindOptions ??= new()).Nonrecursive = value == "disabled";
-                mount.BindOptions.Readonlynonrecursive = value == "writable";
-                mount.BindOptions.Readonlyforcerecursive = value == "readonly";
-                return value is "enabled" or "disabled" or "writable" or "readonly";
+                return MountText.SetRecursion(mount.BindOptions ??= new(), value);
             case "volume-nocopy":
                 (mount.VolumeOptions ??= new()).Nocopy = IsTrue(key, value);
                 return true;

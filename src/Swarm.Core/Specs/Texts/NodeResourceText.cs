@@ -52,6 +52,6 @@ internal static class NodeResourceText
         }
 
         TextRules.NodeResource.Require(count >= 0, text);
-        return new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        return TaskText.ToResource(kind, count);
     }
 }

@@ -37,7 +37,7 @@ public static class TaskText
         ArgumentNullException.ThrowIfNull(text);
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         TextRules.Host.Require(colon > 0 && IPAddress.TryParse(text.AsSpan(colon + 1), out _));
-        return $"{text[(colon + 1)..]} {text[..colon]}";
+        return ToHostLine(text);
     }
 
     /// <summary>Parses a generic resource: KIND=COUNT.</summary>
@@ -49,7 +49,7 @@ public static class TaskText
         (string kind, string value) = SpecText.ParsePair(text);
         bool ok = long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out long count);
         TextRules.GenericResource.Require(ok && kind.Length > 0);
-        return new GenericResource { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+        return ToResource(kind, count);
     }
 
     /// <summary>Parses a placement preference: spread=LABEL.</summary>
@@ -62,6 +62,20 @@ public static class TaskText
         bool ok = strategy == "spread" && (_names.Contains(label)
             || Array.Exists(_labels, p => label.Length > p.Length && label.StartsWith(p, StringComparison.OrdinalIgnoreCase)));
         TextRules.Spread.Require(ok);
-        return new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = label } };
+        return ToPreference(label);
     }
+
+    /// <summary>Converts NAME:ADDRESS to a line of a hosts file. Does not check the address.</summary>
+    internal static string ToHostLine(string text)
+    {
+        string[] parts = text.Split(':', 2);
+        return $"{parts[1]} {parts[0]}";
+    }
+
+    /// <summary>Creates a generic resource that has a number. Does not check the values.</summary>
+    internal static GenericResource ToResource(string kind, long count) =>
+        new() { DiscreteResourceSpec = new DiscreteGenericResource { Kind = kind, Value = count } };
+
+    /// <summary>Creates the preference that distributes tasks over the values of a label. Does not check the label.</summary>
+    internal static PlacementPreference ToPreference(string label) => new() { Spread = new SpreadOver { SpreadDescriptor = label } };
 }
