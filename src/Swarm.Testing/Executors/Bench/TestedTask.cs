@@ -102,6 +102,52 @@ internal sealed class TestedTask(CaseContext bench, ApiTask task, ITaskDependenc
         CaseContext.Require(!seen.HasLeftovers, $"after {after} returned, parts of the task still exist");
     }
 
+    /// <summary>Makes the calls that an agent makes before this call.</summary>
+    public async Task RunUpToAsync(string call)
+    {
+        if (call is "prepare")
+        {
+            return;
+        }
+
+        await PrepareAsync();
+        if (call is not "start")
+        {
+            await StartAsync();
+            await ExpectRunningAsync();
+        }
+    }
+
+    /// <summary>Repeats an interrupted call and makes the next calls, as an agent does. Then removes the task.</summary>
+    /// <param name="call">The interrupted call.</param>
+    /// <param name="firstStart">The valid ends of the start after an interrupted prepare.</param>
+    public async Task ContinueAsync(string call, CallEndKind firstStart)
+    {
+        switch (call)
+        {
+            case "prepare":
+                await ExpectAsync("prepare", CallEndKind.Succeeded | CallEndKind.AlreadyPrepared);
+                await ExpectUnstartedAsync("prepare");
+                await ExpectAsync("start", firstStart);
+                await ExpectRunningAsync();
+                break;
+            case "start":
+                await ExpectAsync("start", CallEndKind.Succeeded | CallEndKind.AlreadyStarted);
+                await ExpectRunningAsync();
+                break;
+            case "update":
+                await ExpectAsync("update", CallEndKind.Succeeded);
+                await ExpectRunningAsync();
+                break;
+            default:
+                await ExpectAsync(call, CallEndKind.Succeeded);
+                await ExpectStoppedAsync(call);
+                break;
+        }
+
+        await RemoveAgainAsync();
+    }
+
     /// <summary>Removes the task with a new controller, in any state. Every case ends with this step.</summary>
     public async Task RemoveAgainAsync()
     {

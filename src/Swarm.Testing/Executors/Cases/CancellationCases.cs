@@ -41,7 +41,7 @@ internal static class CancellationCases
             }
 
             CaseContext.Require(await subject.CallAsync(call, cancel.Token), Either, $"the cancelled {call}");
-            await ContinueAsync(subject, call);
+            await subject.ContinueAsync(call, firstStart: CallEndKind.Succeeded);
         }
     }
 
@@ -56,47 +56,8 @@ internal static class CancellationCases
     private static async Task<TestedTask> BeforeAsync(CaseContext bench, string call)
     {
         TestedTask subject = bench.NewTask();
-        if (call is "prepare")
-        {
-            return subject;
-        }
-
-        await subject.PrepareAsync();
-        if (call is not "start")
-        {
-            await subject.StartAsync();
-            await subject.ExpectRunningAsync();
-        }
-
+        await subject.RunUpToAsync(call);
         return subject;
-    }
-
-    // Like an agent: repeats the call, then makes the next calls.
-    private static async Task ContinueAsync(TestedTask subject, string call)
-    {
-        switch (call)
-        {
-            case "prepare":
-                await subject.ExpectAsync("prepare", CallEndKind.Succeeded | CallEndKind.AlreadyPrepared);
-                await subject.ExpectUnstartedAsync("prepare");
-                await subject.StartAsync();
-                await subject.ExpectRunningAsync();
-                break;
-            case "start":
-                await subject.ExpectAsync("start", CallEndKind.Succeeded | CallEndKind.AlreadyStarted);
-                await subject.ExpectRunningAsync();
-                break;
-            case "update":
-                await subject.ExpectAsync("update", CallEndKind.Succeeded);
-                await subject.ExpectRunningAsync();
-                break;
-            default:
-                await subject.ExpectAsync(call, CallEndKind.Succeeded);
-                await subject.ExpectStoppedAsync(call);
-                break;
-        }
-
-        await subject.RemoveAgainAsync();
     }
 
     private static async Task WaitAsync(CaseContext bench)

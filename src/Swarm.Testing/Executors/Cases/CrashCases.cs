@@ -45,7 +45,7 @@ internal static class CrashCases
         for (int moment = 0; moment <= Moments; moment++)
         {
             TestedTask subject = bench.NewTask();
-            await UpToAsync(subject, call);
+            await subject.RunUpToAsync(call);
             using var dies = new CancellationTokenSource();
             long begin = bench.Time.GetTimestamp();
             Task under = subject.Begin(call, dies.Token);
@@ -62,46 +62,8 @@ internal static class CrashCases
 
             dies.Cancel();
             await bench.CrashAsync(under);
-            await ContinueAsync(subject, call);
+            await subject.ContinueAsync(call, firstStart: CallEndKind.Succeeded | CallEndKind.AlreadyStarted);
         }
-    }
-
-    private static async Task UpToAsync(TestedTask subject, string call)
-    {
-        if (call is "prepare")
-        {
-            return;
-        }
-
-        await subject.PrepareAsync();
-        if (call is not "start")
-        {
-            await subject.StartAsync();
-            await subject.ExpectRunningAsync();
-        }
-    }
-
-    private static async Task ContinueAsync(TestedTask subject, string call)
-    {
-        switch (call)
-        {
-            case "prepare" or "start":
-                if (call is "prepare")
-                {
-                    await subject.ExpectAsync("prepare", CallEndKind.Succeeded | CallEndKind.AlreadyPrepared);
-                    await subject.ExpectUnstartedAsync("prepare");
-                }
-
-                await subject.ExpectAsync("start", CallEndKind.Succeeded | CallEndKind.AlreadyStarted);
-                await subject.ExpectRunningAsync();
-                break;
-            default:
-                await subject.ExpectAsync(call, CallEndKind.Succeeded);
-                await subject.ExpectStoppedAsync(call);
-                break;
-        }
-
-        await subject.RemoveAgainAsync();
     }
 
     private static async Task AgainAsync(CaseContext bench)
