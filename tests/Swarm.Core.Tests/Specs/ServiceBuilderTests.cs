@@ -186,6 +186,18 @@ public sealed class ServiceBuilderTests
     }
 
     [Fact]
+    public void ChangeHealthCheck_OfAnExistingCheck_KeepsItsOtherValues()
+    {
+        ServiceBuilder service = Service.Replicated("db").Image("postgres").Container(static c => c.HealthCheck("a", retries: 2));
+
+        Assert.Equal(new HealthConfig { Test = { "CMD-SHELL", "b" }, Retries = 2 }, Check(static c => c.ChangeHealthCheck("b")));
+        Assert.Equal(new HealthConfig { Test = { "NONE" } }, Check(static c => c.NoHealthCheck()));
+        Assert.Equal(new HealthConfig { Retries = 3 }, Check(static c => c.ChangeHealthCheck(retries: 3)));
+
+        HealthConfig Check(Action<ContainerBuilder> change) => service.Container(change).Build().Task.Container.Healthcheck;
+    }
+
+    [Fact]
     public void Publish_WithOptions_SetsTheLabelOfThePort()
     {
         ServiceSpec spec = Service.Replicated("web")
