@@ -19,16 +19,19 @@ namespace Swarm.EngineApi;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Reads use the stored objects of this manager without a copy, because waiting clients request large lists five times per second. Changes
-/// call the control API of this manager with objects, not bytes. Such a call copies its request, so no stored object can change. It also
-/// checks the size of the request, and reaches the leader.
+/// <para>All calls of the control API use <see cref="Client"/>, which passes objects, not bytes. Such a call copies its request, so no stored
+/// object can change. It also checks the size of the request, and reaches the leader. The requests are safe as <see cref="DirectRequests"/>:
+/// their texts and bytes come from stored objects, or were decoded from HTTP and JSON.</para>
+/// <para>Reads use the stored objects of this manager without a copy, because waiting clients request large lists five times per second. They
+/// use the control API only for what it computes or hides: statuses, and the cluster without its keys.</para>
 /// </remarks>
 internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
 {
-    private readonly Control.ControlClient _control = new(node.Client.Invoker.Intercept(new DirectRequests()));
-
     /// <summary>Gets the node. It also creates, joins, unlocks and leaves clusters.</summary>
     public SwarmNode Node => node;
+
+    /// <summary>Gets the client for all calls. It does not check that this node is a manager, so routes use <see cref="GetClient"/>.</summary>
+    public SwarmClient Client { get; } = new(node.Client.Invoker.Intercept(new DirectRequests()), time);
 
     /// <summary>Gets whether this node can read and change the cluster.</summary>
     public bool IsManager => NodeStates.FindProblem(node.Status) is null;
@@ -37,7 +40,7 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
     /// Gets the control API. Use it for changes, because each request contains the version that the client read. Do not convert its errors.
     /// </summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
-    public Control.ControlClient Control => RequireManager(_control);
+    public Control.ControlClient Control => RequireManager(field ??= new(Client.Invoker));
 
     /// <summary>Gets the manager part of this node.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
@@ -46,8 +49,8 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
     /// <summary>Gets a client for everything that is not in the stored state, and for changes that need several calls.</summary>
     /// <exception cref="EngineApiException">This node is not a manager.</exception>
     public SwarmClient GetClient(EngineRequest request) => request.AcceptsEarlierState
-        ? RequireManager(node.Client).AcceptEarlierState(noLeaderSince => request.MarkEarlierState(time.GetUtcNow() - noLeaderSince))
-        : RequireManager(node.Client);
+        ? RequireManager(Client).AcceptEarlierState(noLeaderSince => request.MarkEarlierState(time.GetUtcNow() - noLeaderSince))
+        : RequireManager(Client);
 
     /// <summary>
     /// Reads the state of the cluster. It includes all changes that a manager acknowledged before, except if the client accepts an earlier

@@ -305,12 +305,12 @@ internal sealed class ClusterMembership(ClusterAccess access, IOptions<DockerEng
 
     private async Task ChangeSpecAsync(DockerSwarmSpec spec)
     {
-        Cluster cluster = (await _node.Client.Clusters.ListAsync()).Single();
+        Cluster cluster = (await access.Client.Clusters.ListAsync()).Single();
         ClusterSpec changed = cluster.Spec.Clone();
         ClusterMapping.Apply(spec, changed);
         if (!changed.Equals(cluster.Spec))
         {
-            await _node.Client.Clusters.UpdateAsync(cluster.Id, stored => ClusterMapping.Apply(spec, stored));
+            await access.Client.Clusters.UpdateAsync(cluster.Id, stored => ClusterMapping.Apply(spec, stored));
         }
     }
 

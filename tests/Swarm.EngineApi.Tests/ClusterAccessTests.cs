@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Http;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.EngineApi.Http;
+using Swarm.EngineApi.Tests.Support;
+
+namespace Swarm.EngineApi.Tests;
+
+/// <summary>Tests how the routes call the manager in their process.</summary>
+public sealed class ClusterAccessTests(EngineCluster cluster) : IClassFixture<EngineCluster>
+{
+    private static CancellationToken Cancellation => TestContext.Current.CancellationToken;
+
+    private EngineApp App => cluster.App;
+
+    private Node Stored => App.Node.Manager!.Writer.Committed.Get<Node>(App.Node.NodeId)!;
+
+    // A parser would create another string object.
+    [Fact]
+    public async Task Changes_WithEachClient_AreNotSerialized()
+    {
+        const string Text = "the same object";
+        var access = new ClusterAccess(App.Node, TimeProvider.System);
+        SwarmClient client = access.GetClient(new EngineRequest(new DefaultHttpContext(), ApiVersion.Newest, maxBodyBytes: 0));
+        var annotations = new Annotations { Name = "settings", Labels = { ["text"] = Text } };
+        var create = new CreateConfigRequest { Spec = new ConfigSpec { Annotations = annotations, Data = Google.Protobuf.ByteString.CopyFrom(1) } };
+
+        Node node = await client.Nodes.UpdateAsync(App.Node.NodeId, spec => spec.Annotations = annotations, Cancellation);
+        CreateConfigResponse created = await access.Control.CreateConfigAsync(create, cancellationToken: Cancellation);
+
+        Assert.Same(Text, node.Spec.Annotations.Labels["text"]);
+        Assert.Same(Text, created.Config.Spec.Annotations.Labels["text"]);
+    }
+
+    // The leader would store this text, but the other managers would parse a replacement character.
+    [Theory]
+    [InlineData("""{"Labels":{"cut":"a\ud83d"},"Role":"manager","Availability":"active"}""")]
+    [InlineData("""{"Labels":{"a\ud83d":"cut"},"Role":"manager","Availability":"active"}""")]
+    [InlineData("""{"Name":"a\ud83d","Role":"manager","Availability":"active"}""")]
+    public async Task Request_WithHalfOfASurrogatePair_IsRejected(string spec)
+    {
+        Node before = Stored;
+
+        EngineResponse response = await App.PostAsync(FormattableString.Invariant($"/nodes/{before.Id}/update?version={before.Meta.Version.Index}"), spec);
+
+        Assert.Equal(400, response.Status);
+        Assert.Equal(before.Spec, Stored.Spec);
+    }
+}
