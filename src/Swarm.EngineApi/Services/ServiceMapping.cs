@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Services.Specs;
@@ -10,7 +9,7 @@ using Status = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.EngineApi.Services;
 
-/// <summary>Converts services between the messages of the cluster and the messages of the Engine API. Thread-safe.</summary>
+/// <summary>Converts stored services to the messages of the Engine API. Thread-safe.</summary>
 internal static class ServiceMapping
 {
     /// <summary>Converts a service for a response.</summary>
@@ -43,24 +42,6 @@ internal static class ServiceMapping
         DesiredTasks = status.DesiredTasks,
         CompletedTasks = status.CompletedTasks,
     };
-
-    /// <summary>Converts the spec of a request.</summary>
-    /// <param name="sent">
-    /// The spec from the client. First replace the names of its networks by ids. Otherwise an unchanged service gets new tasks.
-    /// </param>
-    /// <param name="version">The version of the API that the client uses. Fields that this version does not have are ignored.</param>
-    /// <param name="stored">
-    /// The current spec, for an update. The result keeps everything that the Engine API does not have, for example the credentials of the
-    /// registry. Parts that the client has not changed are equal to the stored parts, so no task is replaced without need.
-    /// </param>
-    /// <returns>A new message. The caller can change it. Without a name in the request, it has a random name.</returns>
-    /// <exception cref="EngineApiException">The spec is not valid. The text is Docker's text.</exception>
-    public static ServiceSpec ToSpec(DockerServiceSpec sent, ApiVersion version, ServiceSpec? stored = null)
-    {
-        VersionLimits.Apply(sent, version);
-        ServiceSpec spec = ServiceSpecMapping.ToStored(sent, stored);
-        return stored is null ? spec : StoredParts.Keep(spec, stored);
-    }
 
     private static DockerUpdateStatus ToDocker(UpdateStatus status) => new()
     {

@@ -94,7 +94,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     {
         DockerServiceSpec sent = await request.ReadAsync<DockerServiceSpec>();
         await ResolveNetworksAsync(request, await cluster.ReadAsync(request), sent);
-        ServiceSpec spec = ServiceMapping.ToSpec(sent, request.Version);
+        ServiceSpec spec = ServiceSpecMapping.ToSpec(sent, request.Version);
         if (RegistryHeader.Read(request) is { Length: > 0 } credentials && spec.Task.Container is { } container)
         {
             container.PullOptions = new PullOptions { RegistryAuth = credentials };
@@ -116,7 +116,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
 
         // Docker checks the spec first.
         Service? stored = ClusterObjects.TryFind<Service>(state, Kind, request.Path("id"));
-        ServiceSpec spec = ServiceMapping.ToSpec(sent, request.Version, stored?.Spec);
+        ServiceSpec spec = ServiceSpecMapping.ToSpec(sent, request.Version, stored?.Spec);
         if (stored is null)
         {
             throw EngineApiException.NotFound(Kind, request.Path("id"));

@@ -32,10 +32,10 @@ public sealed class LosslessSpecTests
     [Fact]
     public void Spec_ReadAndSentBackForANewService_LooksEqual() => RandomMessages.Containers.Sample(static stored =>
     {
-        ServiceSpec copy = ServiceMapping.ToSpec(Read(stored), ApiVersion.Newest);
+        ServiceSpec copy = ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest);
 
         Assert.Equal(Write(stored), Write(copy));
-        Assert.Equal(copy, ServiceMapping.ToSpec(Read(copy), ApiVersion.Newest));
+        Assert.Equal(copy, ServiceSpecMapping.ToSpec(Read(copy), ApiVersion.Newest));
     });
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class LosslessSpecTests
     }
 
     private static void AssertIsEqual(ServiceSpec stored) =>
-        Assert.Equal(stored, ServiceMapping.ToSpec(Read(stored), ApiVersion.Newest, stored));
+        Assert.Equal(stored, ServiceSpecMapping.ToSpec(Read(stored), ApiVersion.Newest, stored));
 
     private static string Write(ServiceSpec spec) => Recorded.Indent(EngineJson.Write(ServiceSpecMapping.ToDocker(spec)).Span);
 

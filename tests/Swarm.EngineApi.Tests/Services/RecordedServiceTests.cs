@@ -55,7 +55,7 @@ public sealed class RecordedServiceTests
     {
         DockerService recorded = EngineJson.Read<DockerService>(Recorded.Read($"{name}.response"));
 
-        Assert.Equal(ReadRequest(name, recorded), ServiceMapping.ToSpec(recorded.Spec, ApiVersion.Newest));
+        Assert.Equal(ReadRequest(name, recorded), ServiceSpecMapping.ToSpec(recorded.Spec, ApiVersion.Newest));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class RecordedServiceTests
             sent.Target = stored.Target;
         }
 
-        return ServiceMapping.ToSpec(request, ApiVersion.Newest);
+        return ServiceSpecMapping.ToSpec(request, ApiVersion.Newest);
     }
 
     // The cluster decides these values, so the test uses the recorded values.

@@ -10,6 +10,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Specs;
 
@@ -72,7 +73,7 @@ public sealed partial class ServiceFlagTests
     private static ServiceSpec Store(JsonNode sent, ServiceSpec? stored)
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Encoding.UTF8.GetBytes(sent.ToJsonString()));
-        ServiceSpec spec = ServiceMapping.ToSpec(request, ApiVersion.Newest, stored);
+        ServiceSpec spec = ServiceSpecMapping.ToSpec(request, ApiVersion.Newest, stored);
         SpecValidator.Validate(spec);
         if (stored is not null)
         {

@@ -5,6 +5,7 @@ using Swarm.Compose;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tests.Support;
 
 namespace Swarm.EngineApi.Tests.Services;
@@ -43,6 +44,6 @@ public sealed class SharedStackTests
     {
         DockerServiceSpec request = EngineJson.Read<DockerServiceSpec>(Recorded.Read(name + ".request"));
         request.TaskTemplate.Networks!.ForEach(static n => n.Target += "-id");
-        return new Service { Id = name, Spec = ServiceMapping.ToSpec(request, ApiVersion.Newest) };
+        return new Service { Id = name, Spec = ServiceSpecMapping.ToSpec(request, ApiVersion.Newest) };
     }
 }

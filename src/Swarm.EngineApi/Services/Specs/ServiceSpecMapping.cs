@@ -26,12 +26,20 @@ internal static class ServiceSpecMapping
         EndpointSpec = stored.Endpoint is { } endpoint ? EndpointMapping.ToDocker(endpoint) : null,
     };
 
-    /// <summary>Converts a spec from a client.</summary>
-    /// <param name="sent">The spec.</param>
-    /// <param name="stored">The current spec, for an update. It contains the work that the Engine API cannot describe.</param>
-    /// <exception cref="EngineApiException">The spec is not valid.</exception>
-    public static ServiceSpec ToStored(DockerServiceSpec sent, ServiceSpec? stored)
+    /// <summary>Converts the spec of a request.</summary>
+    /// <param name="sent">
+    /// The spec from the client. First replace the names of its networks by ids. Otherwise an unchanged service gets new tasks.
+    /// </param>
+    /// <param name="version">The version of the API that the client uses. Fields that this version does not have are ignored.</param>
+    /// <param name="stored">
+    /// The current spec, for an update. The result keeps everything that the Engine API does not have, for example the credentials of the
+    /// registry. Parts that the client has not changed are equal to the stored parts, so no task is replaced without need.
+    /// </param>
+    /// <returns>A new message. The caller can change it. Without a name in the request, it has a random name.</returns>
+    /// <exception cref="EngineApiException">The spec is not valid. The text is Docker's text.</exception>
+    public static ServiceSpec ToSpec(DockerServiceSpec sent, ApiVersion version, ServiceSpec? stored = null)
     {
+        VersionLimits.Apply(sent, version);
         var spec = new ServiceSpec
         {
             Annotations = new Annotations
@@ -53,7 +61,7 @@ internal static class ServiceSpecMapping
             RequireGlobal(spec, sent.Mode, isNew: stored is null);
         }
 
-        return spec;
+        return stored is null ? spec : StoredParts.Keep(spec, stored);
     }
 
     // Managers set this label for each change. Tools that compare labels would find a difference each time.
