@@ -116,7 +116,7 @@ internal sealed class ControlService : Control.ControlBase
             context,
             tx =>
             {
-                ClusterPorts.Check(tx, _managers.Members, request.Spec, stored: null);
+                PortChecks.RequireUnreserved(tx, _managers.Members, request.Spec, stored: null);
                 return ServiceCommands.Create(tx, request.Spec);
             },
             static (Service o) => new CreateServiceResponse { Service = o });
@@ -141,7 +141,7 @@ internal sealed class ControlService : Control.ControlBase
                 ControlRules.ServiceRename.Require(rollback || request.Spec.Annotations.Name == name);
                 Service stored = ReadForUpdate<Service>(tx, request.ServiceId, request.ServiceVersion);
                 Service updated = rollback ? ServiceCommands.RollBack(tx, stored) : ServiceCommands.Update(tx, stored, request.Spec);
-                ClusterPorts.Check(tx, _managers.Members, updated.Spec, stored.Spec);
+                PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
                 return Update(tx, updated);
             },
             static (Service o) => new UpdateServiceResponse { Service = o });

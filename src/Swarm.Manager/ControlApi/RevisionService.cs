@@ -36,7 +36,7 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
                 ControlRules.ObjectSequence.Require(stored.Meta?.Version?.Index == request.ServiceVersion);
                 if (ServiceCommands.RollBack(tx, stored, request.Revision) is { } updated)
                 {
-                    ClusterPorts.Check(tx, _managers.Members, updated.Spec, stored.Spec);
+                    PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
                     tx.Update(updated);
                 }
 

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
-using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using SpecRule = Swarm.Specs.SpecRule;
 using SpecValidator = Swarm.Specs.SpecValidator;
 
@@ -22,7 +21,7 @@ internal static class ServiceReferences
     public static ServiceSpec Check(IStoreReader state, ServiceSpec spec, string serviceId)
     {
         ServiceSpec resolved = Networks(state, spec);
-        Ports(state, resolved, serviceId);
+        PortChecks.RequireAvailable(state, resolved, serviceId);
         Data(state, resolved);
         Order(state, resolved);
         return resolved;
@@ -89,28 +88,6 @@ internal static class ServiceReferences
 
     private static string? NameOf(IStoreReader state, NetworkAttachmentConfig? attachment) =>
         attachment is null ? null : state.Get<Network>(attachment.Target)?.Spec?.Annotations?.Name;
-
-    private static void Ports(IStoreReader state, ServiceSpec spec, string serviceId)
-    {
-        ControlRules.PortIngressNetwork.Require(!NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null);
-        uint tunnels = DataPath.GetPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
-        foreach (PortConfig port in spec.Endpoint?.Ports ?? [])
-        {
-            ControlRules.PortDataPath.Require(port.Protocol != PortConfig.Types.Protocol.Udp || port.PublishedPort != tunnels, tunnels);
-            if (PortUsers.FindUser(state, port, serviceId) is { } other)
-            {
-                throw ControlRules.PortTaken.Rejection(
-                    port.PublishedPort,
-                    other.Spec?.Annotations?.Name,
-                    other.Id,
-                    PublishesOnAllNodes(other, port) ? "an ingress" : "a host-published");
-            }
-        }
-    }
-
-    private static bool PublishesOnAllNodes(Service service, PortConfig port) =>
-        (service.Spec?.Endpoint?.Ports ?? []).Concat(service.Endpoint?.Ports ?? []).Any(p =>
-            p.PublishedPort == port.PublishedPort && p.Protocol == port.Protocol && p.PublishMode == PublishMode.Ingress);
 
     private static void Data(IStoreReader state, ServiceSpec service)
     {

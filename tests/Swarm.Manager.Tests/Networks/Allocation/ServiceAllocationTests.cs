@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager.ControlApi;
 using Swarm.Orchestration.Tests.Support;
 using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
@@ -187,13 +188,13 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
         Assert.Equal(web, Find(9090, PublishMode.Ingress)?.Id);
         Assert.Null(Find(9090, PublishMode.Host));
         Assert.Null(Find(0, PublishMode.Ingress));
-        Assert.Null(PortUsers.FindUser(_world.View, new PortConfig { PublishedPort = 30_000 }, web));
+        Assert.Null(PortChecks.FindUser(_world.View, new PortConfig { PublishedPort = 30_000 }, web));
     }
 
     private static string Shorten(string address) => address[Math.Max(0, address.IndexOf("::", StringComparison.Ordinal))..];
 
     private Service? Find(uint port, PublishMode mode) =>
-        PortUsers.FindUser(_world.View, new PortConfig { PublishedPort = port, PublishMode = mode }, "");
+        PortChecks.FindUser(_world.View, new PortConfig { PublishedPort = port, PublishMode = mode }, "");
 
     private IEnumerable<uint> Ports(string id) => _world.Service(id).Endpoint.Ports.Select(static p => p.PublishedPort);
 

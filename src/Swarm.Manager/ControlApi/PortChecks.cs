@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Store;
+
+namespace Swarm.Manager.ControlApi;
+
+/// <summary>Checks that a service can publish its ports.</summary>
+internal static class PortChecks
+{
+    /// <summary>Rejects a port that another service or the tunnels use, or that needs a missing ingress network.</summary>
+    /// <param name="state">The store.</param>
+    /// <param name="spec">The spec.</param>
+    /// <param name="serviceId">The id of the service. Empty for a new service.</param>
+    public static void RequireAvailable(IStoreReader state, ServiceSpec spec, string serviceId)
+    {
+        ControlRules.PortIngressNetwork.Require(!NetworkUsers.NeedsIngress(spec.Endpoint) || NetworkUsers.FindIngress(state) is not null);
+        uint tunnels = DataPath.GetPort(state.GetByName<Cluster>(SwarmDefaults.ClusterName));
+        foreach (PortConfig port in spec.Endpoint?.Ports ?? [])
+        {
+            ControlRules.PortDataPath.Require(port.Protocol != PortConfig.Types.Protocol.Udp || port.PublishedPort != tunnels, tunnels);
+            if (FindUser(state, port, serviceId) is { } other)
+            {
+                throw ControlRules.PortTaken.Rejection(
+                    port.PublishedPort,
+                    other.Spec?.Annotations?.Name,
+                    other.Id,
+                    PublishesOnAllNodes(other, port) ? "an ingress" : "a host-published");
+            }
+        }
+    }
+
+    /// <summary>Rejects a port on all nodes that the managers or the Docker Engines use there.</summary>
+    /// <param name="state">The store.</param>
+    /// <param name="managers">The managers of the cluster.</param>
+    /// <param name="spec">The spec.</param>
+    /// <param name="stored">
+    /// The current spec of the service. Null for a new service. The service can keep its ports. Otherwise a new manager or a new Docker
+    /// Engine would prevent all changes of this service.
+    /// </param>
+    public static void RequireUnreserved(IStoreReader state, IReadOnlyList<ManagerMember> managers, ServiceSpec spec, ServiceSpec? stored)
+    {
+        // A label contains the address. So a port can be equal to a stored port, but have another address.
+        IEnumerable<PortConfig> existing = stored?.Endpoint?.Ports.Where(p => IsOnAllAddresses(stored, p)) ?? [];
+        foreach (PortConfig port in (spec.Endpoint?.Ports ?? []).Except(existing))
+        {
+            if (port.PublishMode != PortConfig.Types.PublishMode.Ingress || !IsOnAllAddresses(spec, port))
+            {
+                continue;
+            }
+
+            ControlRules.PortManager.Require(
+                port.Protocol != PortConfig.Types.Protocol.Tcp
+                    || !managers.Any(m => m.Addr.EndsWith($":{port.PublishedPort}", StringComparison.Ordinal)),
+                port.PublishedPort);
+            ControlRules.PortGossip.Require(
+                port.PublishedPort != DockerWorkers.GossipPort
+                    || port.Protocol == PortConfig.Types.Protocol.Sctp
+                    || !state.All<Node>().Any(static n => DockerWorkers.IsDockerEngine(n) || DockerWorkers.HasGossip(n)),
+                port.PublishedPort);
+        }
+    }
+
+    /// <summary>Finds a service that prevents another service from publishing a port.</summary>
+    /// <remarks>
+    /// Only one service can publish a port on all nodes. Several services can publish the same port in host mode, because the scheduler
+    /// places their tasks on different nodes. TCP, UDP and SCTP have separate ports.
+    /// </remarks>
+    /// <param name="state">The state of the cluster.</param>
+    /// <param name="port">The port to publish. A published port of 0 has no conflicts.</param>
+    /// <param name="serviceId">The id of the service that publishes the port. Empty for a new service.</param>
+    /// <returns>The other service. Null if the port is free.</returns>
+    public static Service? FindUser(IStoreReader state, PortConfig port, string serviceId) => port.PublishedPort == 0
+        ? null
+        : state.ServicesByPublishedPort(port.PublishedPort).FirstOrDefault(s => s.Id != serviceId && GetPorts(s).Any(port.ConflictsWith));
+
+    private static IEnumerable<PortConfig> GetPorts(Service service) => (service.Spec?.Endpoint?.Ports ?? []).Concat(service.Endpoint?.Ports ?? []);
+
+    private static bool PublishesOnAllNodes(Service service, PortConfig port) => GetPorts(service).Any(p =>
+        p.PublishedPort == port.PublishedPort && p.Protocol == port.Protocol && p.PublishMode == PortConfig.Types.PublishMode.Ingress);
+
+    private static bool IsOnAllAddresses(ServiceSpec spec, PortConfig port) =>
+        PublishOptions.Get(spec.Annotations, port).HostAddress is null;
+}
