@@ -29,6 +29,27 @@ public sealed class PortReservationsTests
         using Socket tunnel = host.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
         tunnel.Bind(new IPEndPoint(IPAddress.Any, 4789));
     }
+
+    [Fact]
+    public void Reserve_SamePortForAnotherService_KeepsTheSocketUntilThePortIsRemoved()
+    {
+        using NetworkNamespace host = NetworkNamespace.Create();
+        using var ports = new PortReservations(host);
+        using Socket other = host.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp));
+        var failures = new List<Exception>();
+        var network = new OverlayNetwork("ingress", 4096, [IPNetwork.Parse("10.0.0.0/24")], [IPAddress.Parse("10.0.0.2")]);
+        void Reserve(params PublishedPort[] published) =>
+            ports.Reserve(new HostNetworks(IPAddress.Loopback, [network with { Ports = published }]), failures);
+
+        Reserve(new PublishedPort(IpvsProtocol.Udp, 5353, "old", 53));
+        Reserve(new PublishedPort(IpvsProtocol.Udp, 5353, "new", 54), new PublishedPort(IpvsProtocol.Tcp, 5353, "new", 54));
+
+        Assert.Empty(failures);
+        Assert.Throws<SocketException>(() => other.Bind(new IPEndPoint(IPAddress.Any, 5353)));
+        Reserve(new PublishedPort(IpvsProtocol.Tcp, 5353, "new", 54));
+        other.Bind(new IPEndPoint(IPAddress.Any, 5353));
+    }
+
     [Fact]
     public void Reserve_AddressThatTheHostDoesNotHave_IsReportedWithoutAnError()
     {

@@ -13,7 +13,12 @@ namespace Swarm.Networking.Overlays;
 internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 {
     private static readonly TimeSpan AcceptRetryDelay = TimeSpan.FromMilliseconds(100);
-    private readonly Dictionary<Listener, Socket> _reserved = [];
+
+    // A port keeps its socket if only its service or its target changes.
+    private static readonly EqualityComparer<PublishedPort> SameSocket = EqualityComparer<PublishedPort>.Create(
+        static (a, b) => a?.Protocol == b?.Protocol && a?.Port == b?.Port && Equals(a?.HostAddress, b?.HostAddress), static p => p.Port);
+
+    private readonly Dictionary<PublishedPort, Socket> _reserved = new(SameSocket);
 
     /// <summary>The ports that the last call of <see cref="Reserve"/> could not reserve. Any thread can read this property.</summary>
     public IReadOnlyList<UnpublishedPort> Unpublished { get; private set; } = [];
@@ -22,25 +27,24 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     /// <returns>The desired state without the ports that could not be reserved.</returns>
     public HostNetworks Reserve(HostNetworks desired, ICollection<Exception> failures)
     {
-        HashSet<Listener> needed = [.. desired.Networks.SelectMany(static n => n.Ports).Select(static p => new Listener(p.Protocol, p.Port, p.HostAddress))];
+        HashSet<PublishedPort> needed = desired.Networks.SelectMany(static n => n.Ports).ToHashSet(SameSocket);
         var unpublished = new List<UnpublishedPort>();
 
         // The tunnels need their port. Without it, the tasks of this host would lose their connections to all other hosts.
-        var tunnels = new Listener(IpvsProtocol.Udp, desired.TunnelPort, null);
-        if (needed.RemoveWhere(l => l with { Address = null } == tunnels) > 0)
+        if (needed.RemoveWhere(p => p.Protocol == IpvsProtocol.Udp && p.Port == desired.TunnelPort) > 0)
         {
-            unpublished.Add(Fail(tunnels, "the traffic between tasks uses it. Publish another port", null, failures));
+            unpublished.Add(Fail(IpvsProtocol.Udp, desired.TunnelPort, "the traffic between tasks uses it. Publish another port", null, failures));
         }
 
-        foreach (Listener gone in _reserved.Keys.Except(needed).ToArray())
+        foreach (PublishedPort gone in _reserved.Keys.Except(needed, SameSocket).ToArray())
         {
             _reserved.Remove(gone, out Socket? socket);
             socket!.Dispose();
         }
 
-        foreach (Listener listener in needed)
+        foreach (PublishedPort port in needed)
         {
-            if (!_reserved.ContainsKey(listener) && Open(listener, failures) is { } problem)
+            if (!_reserved.ContainsKey(port) && Open(port, failures) is { } problem)
             {
                 unpublished.Add(problem);
             }
@@ -85,13 +89,13 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     }
 
     // Returns null if the port works.
-    private UnpublishedPort? Open(Listener listener, ICollection<Exception> failures)
+    private UnpublishedPort? Open(PublishedPort port, ICollection<Exception> failures)
     {
         try
         {
-            Socket socket = host.Run(() => Bind(listener.Protocol, listener.Port, listener.Address));
-            _reserved.Add(listener, socket);
-            if (listener.Protocol == IpvsProtocol.Tcp)
+            Socket socket = host.Run(() => Bind(port.Protocol, port.Port, port.HostAddress));
+            _reserved.Add(port, socket);
+            if (port.Protocol == IpvsProtocol.Tcp)
             {
                 _ = ResetConnectionsAsync(() => socket.AcceptAsync());
             }
@@ -106,18 +110,18 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
                 SocketError.ProtocolNotSupported or SocketError.SocketNotSupported => null,
 
                 // This host does not have the address now. The next call tries again.
-                SocketError.AddressNotAvailable when listener.Address is not null => new UnpublishedPort(listener.Protocol, listener.Port, ""),
-                SocketError.AddressAlreadyInUse => Fail(listener, "another program uses it. Stop that program, or publish another port", e, failures),
-                _ => Fail(listener, e.Message, e, failures),
+                SocketError.AddressNotAvailable when port.HostAddress is not null => new UnpublishedPort(port.Protocol, port.Port, ""),
+                SocketError.AddressAlreadyInUse =>
+                    Fail(port.Protocol, port.Port, "another program uses it. Stop that program, or publish another port", e, failures),
+                _ => Fail(port.Protocol, port.Port, e.Message, e, failures),
             };
         }
     }
 
-    private static UnpublishedPort Fail(Listener listener, string reason, Exception? cause, ICollection<Exception> failures)
+    private static UnpublishedPort Fail(IpvsProtocol protocol, ushort port, string reason, Exception? cause, ICollection<Exception> failures)
     {
-        failures.Add(new IOException(
-            $"Port {listener.Port}/{listener.Protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause));
-        return new UnpublishedPort(listener.Protocol, listener.Port, reason);
+        failures.Add(new IOException($"Port {port}/{protocol.ToString().ToLowerInvariant()} of this host is not published: {reason}.", cause));
+        return new UnpublishedPort(protocol, port, reason);
     }
 
     private static Socket Bind(IpvsProtocol protocol, ushort port, IPAddress? address)
@@ -154,6 +158,4 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
     }
 
     private static AddressFamily Family => Socket.OSSupportsIPv6 ? AddressFamily.InterNetworkV6 : AddressFamily.InterNetwork;
-
-    private readonly record struct Listener(IpvsProtocol Protocol, ushort Port, IPAddress? Address);
 }
