@@ -88,7 +88,11 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
     {
         foreach (WorkLease lease in _leases)
         {
-            lease.MustRelease &= !call.Released.Any(released => released.Name == lease.Name);
+            if (call.Released.Any(released => released.Name == lease.Name))
+            {
+                lease.EndRelease();
+            }
+
             if (call.Names.Contains(lease.Name))
             {
                 long? term = responded.Leases.FirstOrDefault(held => held.Name == lease.Name)?.Term;
@@ -100,9 +104,9 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
     // Do not delay the stop of the host. Leases that are not released end by themselves.
     private void OnCallFailed()
     {
-        foreach (WorkLease lease in _leases)
+        if (_isShutdown)
         {
-            lease.MustRelease &= !_isShutdown;
+            Array.ForEach(_leases, static lease => lease.EndRelease());
         }
     }
 

@@ -9,10 +9,27 @@ internal sealed class WorkLease(string name)
     // The time at which the last successful request was sent. Null before the work has started for the first time.
     private DateTimeOffset? _renewed;
     private DateTimeOffset _retryAfter;
-    private bool _isLost;
-    private bool _isStopping;
-    private bool _isOverdue;
-    private bool _hasCompleted;
+    private Stage _stage;
+
+    private enum Stage
+    {
+        /// <summary>The node does not use the lease.</summary>
+        Idle,
+        Running,
+
+        /// <summary>The work is running, but the leader reported that this node does not hold its lease.</summary>
+        Lost,
+        Stopping,
+
+        /// <summary>The work ignores its stop request. This was reported.</summary>
+        Overdue,
+
+        /// <summary>The work returned without an error. It does not run again in the same term, so the node keeps the lease.</summary>
+        Completed,
+
+        /// <summary>The next request must release the lease.</summary>
+        Releasing,
+    }
 
     public string Name => name;
 
@@ -20,17 +37,16 @@ internal sealed class WorkLease(string name)
     public long Term { get; private set; }
 
     /// <summary>Gets whether the work is running. It also counts as running while it is stopping.</summary>
-    public bool IsRunning { get; private set; }
+    public bool IsRunning => _stage is Stage.Running or Stage.Lost or Stage.Stopping or Stage.Overdue;
 
-    /// <summary>Gets or sets whether the next request must release the lease.</summary>
-    public bool MustRelease { get; set; }
+    /// <summary>Gets whether the next request must release the lease.</summary>
+    public bool MustRelease => _stage == Stage.Releasing;
 
     /// <summary>Gets the time of the next change without an input. Null if there is none.</summary>
-    public DateTimeOffset? NextDue => !IsInUse || _renewed is not { } renewed || _isOverdue ? null
-        : renewed + (_isStopping ? LeaseTimes.EndAfter : LeaseTimes.StopAfter);
+    public DateTimeOffset? NextDue => !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue ? null
+        : renewed + (_stage == Stage.Stopping ? LeaseTimes.EndAfter : LeaseTimes.StopAfter);
 
-    // Work that returned without an error does not run again in the same term. So the node keeps the lease.
-    private bool IsInUse => IsRunning || _hasCompleted;
+    private bool IsInUse => IsRunning || _stage == Stage.Completed;
 
     /// <summary>Gets the earliest time of the next request for this lease. Null if no request is necessary.</summary>
     /// <param name="isShutdown">True if the host is stopping.</param>
@@ -57,7 +73,12 @@ internal sealed class WorkLease(string name)
         else if (term is not { } number || (IsInUse && number != Term))
         {
             // With another number, another node may have had the lease in the meantime. The old number is then too low for its data.
-            (_isLost, _hasCompleted) = (IsRunning, false);
+            _stage = _stage switch
+            {
+                Stage.Running => Stage.Lost,
+                Stage.Completed => Stage.Idle,
+                _ => _stage,
+            };
         }
         else if (IsInUse)
         {
@@ -67,24 +88,25 @@ internal sealed class WorkLease(string name)
         else if (isShutdown || number == Term)
         {
             // Work starts only once in each term. A new leader may not know that this node released the lease.
-            (Term, MustRelease) = (number, true);
+            (Term, _stage) = (number, Stage.Releasing);
         }
         else if (now < sent + LeaseTimes.StopAfter)
         {
-            (Term, _renewed, IsRunning) = (number, sent, true);
+            (Term, _renewed, _stage) = (number, sent, Stage.Running);
             outputs.Add(new LeaseOutput.Start(name, number));
         }
     }
+
+    /// <summary>Ends the release of the lease, if one is necessary.</summary>
+    public void EndRelease() => _stage = MustRelease ? Stage.Idle : _stage;
 
     /// <summary>Processes the end of the work.</summary>
     /// <param name="hasFailed">True if the work threw an exception.</param>
     /// <param name="now">The current time.</param>
     public void OnWorkEnded(bool hasFailed, DateTimeOffset now)
     {
-        _hasCompleted = !hasFailed && !_isStopping;
-        MustRelease = !_hasCompleted;
+        _stage = hasFailed || _stage is Stage.Stopping or Stage.Overdue ? Stage.Releasing : Stage.Completed;
         _retryAfter = hasFailed ? now + SwarmDefaults.RestartDelay : now;
-        (IsRunning, _isLost, _isStopping, _isOverdue) = (false, false, false, false);
     }
 
     /// <summary>Checks whether the work must stop.</summary>
@@ -98,20 +120,20 @@ internal sealed class WorkLease(string name)
             return;
         }
 
-        bool mustStop = isShutdown || _isLost || now >= renewed + LeaseTimes.StopAfter;
-        if (mustStop && _hasCompleted)
+        bool mustStop = isShutdown || _stage == Stage.Lost || now >= renewed + LeaseTimes.StopAfter;
+        if (mustStop && _stage == Stage.Completed)
         {
-            (_hasCompleted, MustRelease) = (false, true);
+            _stage = Stage.Releasing;
         }
-        else if (mustStop && !_isStopping)
+        else if (mustStop && _stage is Stage.Running or Stage.Lost)
         {
-            _isStopping = true;
+            _stage = Stage.Stopping;
             outputs.Add(new LeaseOutput.Stop(name, isShutdown));
         }
 
-        if (_isStopping && !_isOverdue && now >= renewed + LeaseTimes.EndAfter)
+        if (_stage == Stage.Stopping && now >= renewed + LeaseTimes.EndAfter)
         {
-            _isOverdue = true;
+            _stage = Stage.Overdue;
             outputs.Add(new LeaseOutput.ReportOverdue(name));
         }
     }

@@ -80,7 +80,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         session.CanResume = false;
         session.IsRestarting = false;
         session.Stream = stream;
-        session.Busy = false;
+        session.Sending = SessionSending.Idle;
         _byStream.Add(stream, session);
         return session;
     }
@@ -189,8 +189,9 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         if (_byStream.TryGetValue(stream, out NodeSession? session))
         {
-            session.Busy = false;
-            if (session.Stale)
+            bool isOutdated = session.Sending == SessionSending.Outdated;
+            session.Sending = SessionSending.Idle;
+            if (isOutdated)
             {
                 Send(session, view);
             }
@@ -245,8 +246,11 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
     private void Refresh(NodeSession session, IStoreReader view)
     {
-        session.Stale = session.IsConnected;
-        if (session.Stale && !session.Busy)
+        if (session.Sending != SessionSending.Idle)
+        {
+            session.Sending = SessionSending.Outdated;
+        }
+        else if (session.IsConnected)
         {
             Send(session, view);
         }
@@ -254,8 +258,7 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
     private void Send(NodeSession session, IStoreReader view)
     {
-        session.Busy = true;
-        session.Stale = false;
+        session.Sending = SessionSending.Latest;
         var message = new SessionMessage
         {
             SessionId = session.Id,
@@ -307,11 +310,20 @@ internal sealed class NodeSession(string nodeId)
     /// <summary>True if the stream of the session is open.</summary>
     public bool IsConnected => Stream != 0;
 
-    /// <summary>True while a message is being written to the stream.</summary>
-    public bool Busy { get; set; }
+    public SessionSending Sending { get; set; }
+}
 
-    /// <summary>True if the content of the last message has changed.</summary>
-    public bool Stale { get; set; }
+/// <summary>The message that is being written to the stream of a session.</summary>
+internal enum SessionSending
+{
+    /// <summary>There is no such message.</summary>
+    Idle,
+
+    /// <summary>The message has the latest content.</summary>
+    Latest,
+
+    /// <summary>The content has changed since then. So another message follows.</summary>
+    Outdated,
 }
 
 /// <summary>The data that a node gets only after the managers have opened or closed the gossip port.</summary>
