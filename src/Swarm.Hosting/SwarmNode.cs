@@ -314,7 +314,7 @@ public sealed class SwarmNode : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await StopAsync();
-        await _life.DisposeAsync();
+        _life.Dispose();
         _telemetry.Dispose();
     }
 

@@ -68,10 +68,11 @@ internal sealed class MailboxTimer
         _action();
     }
 
-    // Timers ignore fractions of a millisecond. Rounding up prevents a callback that is too early.
+    // Timers ignore fractions of a millisecond. Rounding up prevents a callback that is too early. Timers support at most 49 days, so a long
+    // delay is divided into days.
     private TimeSpan GetDelay(DateTimeOffset due)
     {
-        TimeSpan wait = due - _now();
-        return wait <= TimeSpan.Zero ? TimeSpan.Zero : TimeSpan.FromMilliseconds(Math.Ceiling(wait.TotalMilliseconds));
+        double wait = Math.Clamp((due - _now()).TotalMilliseconds, 0, TimeSpan.MillisecondsPerDay);
+        return TimeSpan.FromMilliseconds(Math.Ceiling(wait));
     }
 }

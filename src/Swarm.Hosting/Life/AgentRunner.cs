@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Collections.Immutable;
+using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Rpc;
@@ -10,38 +11,41 @@ using Swarm.Specs;
 
 namespace Swarm.Hosting.Life;
 
-/// <summary>Starts and stops the agent of a node. Used only in the node's mailbox.</summary>
+/// <summary>Starts and stops the agent of a node, and reports its events. Used only in the node's mailbox.</summary>
 /// <param name="context">The shared objects of the node.</param>
-/// <param name="address">The addresses of this node's manager part.</param>
+/// <param name="managerPart">The manager part of this node.</param>
+/// <param name="address">The addresses of this manager part.</param>
 /// <param name="managers">The other managers.</param>
-/// <param name="observer">Receives the events of the agent, in the agent's mailbox.</param>
-internal sealed class AgentRunner(NodeContext context, ManagerAddress address, KnownManagers managers, IAgentObserver observer)
+/// <param name="telemetry">Receives the state of the session and of the executors.</param>
+/// <param name="report">Receives events in the node's mailbox.</param>
+internal sealed class AgentRunner(
+    NodeContext context,
+    ManagerRunner managerPart,
+    ManagerAddress address,
+    KnownManagers managers,
+    NodeTelemetry telemetry,
+    Action<NodeLifeInput> report) : IAgentObserver
 {
     private volatile SwarmAgent? _agent;
     private volatile bool _hasManagers;
+    private CertificateRenewer? _renewer;
+    private CancellationToken _stopping;
 
-    /// <summary>
-    /// Gets whether the agent knows a manager. False while the only manager, which is the manager part of this node, is still starting.
-    /// Thread-safe.
-    /// </summary>
-    public bool HasManagers => _hasManagers;
-
-    /// <summary>Gets the number of tasks on the node by state. Empty while the agent does not run. Thread-safe.</summary>
-    public IReadOnlyDictionary<TaskState, int> TaskCounts => _agent?.TaskCounts ?? ImmutableDictionary<TaskState, int>.Empty;
-
-    /// <summary>Gets why the node cannot run new tasks. Empty if there is no problem, or if the agent does not run. Thread-safe.</summary>
-    public string Problem => _agent?.Problem ?? "";
+    /// <summary>Gets the agent, also while it is starting. Null if there is none. Thread-safe.</summary>
+    public SwarmAgent? Agent => _agent;
 
     /// <summary>Starts the agent. It continues the stored tasks, and connects to a manager later.</summary>
-    /// <param name="getLocalManager">Returns the address of the running manager part. Null if there is none yet.</param>
+    /// <param name="renewer">Receives the changes of the node and of the root certificate.</param>
     /// <param name="random">The source of random delays.</param>
-    /// <param name="cancellationToken">Cancels the start.</param>
+    /// <param name="stopping">Cancelled when the node stops or leaves. This cancels the start, and ends the events.</param>
     /// <exception cref="SwarmException">The node knows no manager, or the stored tasks cannot be read.</exception>
-    public async Task StartAsync(Func<string?> getLocalManager, SeededRandom random, CancellationToken cancellationToken)
+    public async Task<NodeLifeInput> StartAsync(CertificateRenewer renewer, SeededRandom random, CancellationToken stopping)
     {
+        (_renewer, _stopping) = (renewer, stopping);
+
         // A manager needs no other manager.
         bool isManager = context.Current.Role == NodeRole.Manager;
-        IReadOnlyList<string> others = await managers.FindAsync(isRequired: !isManager, cancellationToken);
+        IReadOnlyList<string> others = await managers.FindAsync(isRequired: !isManager, stopping);
         if (others.Count == 0 && !isManager)
         {
             throw new SwarmException(
@@ -52,7 +56,7 @@ internal sealed class AgentRunner(NodeContext context, ManagerAddress address, K
 
         managers.Set(others);
         var picker = new ManagerPicker(random.Fork());
-        IReadOnlyList<string> first = getLocalManager() is { } local ? [local] : others;
+        IReadOnlyList<string> first = managerPart.Manager is null ? others : [address.Local];
         _hasManagers = first.Count > 0;
         foreach (string manager in first)
         {
@@ -67,14 +71,15 @@ internal sealed class AgentRunner(NodeContext context, ManagerAddress address, K
             picker,
             context.Dependencies.Mailboxes,
             random.Fork(),
-            observer,
+            this,
             context.Dependencies.Loggers.CreateLogger<SwarmAgent>());
 
         // The manager part can start before the agent has started. The agent then needs its address.
         _agent = agent;
         try
         {
-            await agent.StartAsync(cancellationToken);
+            await agent.StartAsync(stopping);
+            return new NodeLifeInput.AgentStarted();
         }
         catch
         {
@@ -101,8 +106,77 @@ internal sealed class AgentRunner(NodeContext context, ManagerAddress address, K
         _agent?.AddManagers(addresses);
     }
 
-    /// <summary>Connects again with the new certificate.</summary>
-    public void ReopenSession() => _agent?.ReopenSession();
+    void IAgentObserver.OnSessionOpened(string sessionId, string manager)
+    {
+        HostingLog.SessionOpened(context.Logger, manager);
+        telemetry.SessionOpened(manager);
+        Post(() =>
+        {
+            managers.OnSessionOpened();
+            report(new NodeLifeInput.SessionOpened());
+        });
+    }
+
+    void IAgentObserver.OnSessionLost(SwarmErrorCode code, string reason)
+    {
+        if (!_hasManagers)
+        {
+            // This is the start of the only manager. The agent connects as soon as the manager part is running.
+            return;
+        }
+
+        bool isRejected = RpcErrors.IsNodeRemovedError(code, reason);
+        telemetry.SessionLost(reason);
+        if (!isRejected)
+        {
+            string hint = code == SwarmErrorCode.NotFound
+                ? " (the node was removed, or the manager lost its state at a restart. "
+                    + "To return to the cluster, the node must join again with an empty state directory)"
+                : " (the node tries again automatically)";
+            HostingLog.SessionLost(context.Logger, code, reason, hint);
+        }
+
+        Post(() =>
+        {
+            if (isRejected)
+            {
+                report(new NodeLifeInput.NodeRejected());
+            }
+
+            // A manager without a leader may have been demoted. Since then, all other managers may have been replaced.
+            if (!managerPart.HasLeader)
+            {
+                managers.OnSessionLost(_stopping);
+            }
+        });
+    }
+
+    void IAgentObserver.OnExecutorDescribed(string executor, string problem) => telemetry.ExecutorDescribed(executor, problem);
+
+    void IAgentObserver.OnNodeChanged(Node node) => Post(() => _renewer?.OnNodeChanged(node));
+
+    void IAgentObserver.OnRootCaChanged(ByteString rootCaPem) => Post(() => _renewer?.OnRootChanged(rootCaPem));
+
+    void IAgentObserver.OnManagersChanged(IReadOnlyList<WeightedPeer> peers) => Post(() =>
+    {
+        managers.OnManagersChanged(peers);
+        if (managerPart.Manager is not null && !peers.Any(p => address.IsOwn(p.Peer?.Addr ?? "")))
+        {
+            // The other managers do not know the new address of this manager yet. If they also get new addresses, the agent knows no other
+            // manager.
+            AddManagers([address.Local]);
+        }
+    });
+
+    // The agent reports in its own mailbox. The state of the node changes only in the node's mailbox.
+    private void Post(Action work) => context.Mailbox.Post(() =>
+    {
+        // An event can arrive after the agent has stopped. It may belong to a cluster that the node has left.
+        if (!_stopping.IsCancellationRequested)
+        {
+            work();
+        }
+    });
 
     private SwarmAgentOptions CreateOptions(bool isManager)
     {

@@ -3,14 +3,13 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Hosting.Life;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Security;
 using Swarm.Specs;
 using Swarm.Store;
 
-namespace Swarm.Hosting;
+namespace Swarm.Hosting.Life;
 
 /// <summary>
 /// Loads the identity of a node, or lets the node create or join a cluster. Deletes the state of a cluster that the node leaves. Used only in
@@ -90,40 +89,38 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
 
         context.Credentials.Replace(known);
-        return new NodeLifeInput.IdentityLoaded(
+        return new NodeLifeInput.Entered(
+            Dependencies.ManagerState is null or { HasKeys: true } ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded,
             known.Role,
-            WasMember: Dependencies.ManagerState is null or { HasKeys: true },
             HasManagerData: Dependencies.ManagerState is { HasState: true });
     }
 
-    /// <summary>Creates the data of a new cluster. The manager part saves them when it starts.</summary>
-    /// <exception cref="SwarmException">There is a sign that the declared cluster already exists, but the node cannot join it.</exception>
-    public async Task<NodeLifeInput> CreateAsync(CancellationToken cancellationToken)
+    /// <summary>
+    /// Creates or joins a cluster. A node that joins saves its identity immediately. The data of a new cluster are saved when the manager
+    /// part starts.
+    /// </summary>
+    /// <exception cref="SwarmException">
+    /// The node cannot join, or there is a sign that the declared cluster already exists. The message says why.
+    /// </exception>
+    public async Task<NodeLifeInput> CreateIdentityAsync(EntryKind kind, CancellationToken cancellationToken)
     {
         context.SaveAddresses(context.Options);
-        if (context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken))
+
+        // The first node also joins if it has lost its state, but the other managers have it.
+        if (kind == EntryKind.Join || (context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken)))
         {
-            // This node has lost its state, but the other managers have it.
-            return await JoinAsync(cancellationToken);
+            NodeCredentials joined = context.IsDeclared
+                ? await _formation!.WaitAndJoinAsync(Token, cancellationToken)
+                : await JoinKnownManagerAsync(cancellationToken);
+            context.Credentials.Replace(joined);
+            return new NodeLifeInput.Entered(IdentityOrigin.Joined, joined.Role);
         }
 
         ClusterBootstrap made = ClusterBootstrap.Create(Dependencies.Issuer, Dependencies.Ids, context.Time);
         HostingLog.ClusterStarts(context.Logger, made.ClusterId, made.Node.NodeId);
         (_bootstrap, _isNewCluster) = (CreateBootstrap(made.ClusterId, made.Ca, made.Node), true);
         context.Credentials.Replace(made.Node);
-        return new NodeLifeInput.Entered(NodeRole.Manager);
-    }
-
-    /// <summary>Joins a cluster and saves the new identity.</summary>
-    /// <exception cref="SwarmException">The node cannot join. The message says why.</exception>
-    public async Task<NodeLifeInput> JoinAsync(CancellationToken cancellationToken)
-    {
-        context.SaveAddresses(context.Options);
-        NodeCredentials joined = context.IsDeclared
-            ? await _formation!.WaitAndJoinAsync(Token, cancellationToken)
-            : await JoinKnownManagerAsync(cancellationToken);
-        context.Credentials.Replace(joined);
-        return new NodeLifeInput.Entered(joined.Role) { HasJoined = true };
+        return new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager);
     }
 
     // A failed first start must leave nothing, so that the next start joins again. The leader removes the unused node later.

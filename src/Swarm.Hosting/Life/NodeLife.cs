@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Threading;
 using Swarm.Api;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Rpc;
 using Swarm.Security;
+using Swarm.Specs;
 
 namespace Swarm.Hosting.Life;
 
@@ -12,14 +14,15 @@ namespace Swarm.Hosting.Life;
 /// The I/O adapter of <see cref="NodeLifeMachine"/>. It starts and stops the parts of a node as the state machine decides, and reports the
 /// results. Used only in the node's mailbox, except the members that are marked as thread-safe.
 /// </summary>
-internal sealed partial class NodeLife : IAsyncDisposable
+internal sealed class NodeLife : IDisposable
 {
     private readonly NodeContext _context;
     private readonly NodeTelemetry _telemetry;
     private readonly NodeLifeMachine _machine;
     private readonly MonotonicClock _clock;
-    private readonly ITimer _timer;
+    private readonly MailboxTimer _timer;
     private readonly Queue<NodeLifeInput> _inputs = new();
+    private readonly Dictionary<UserCall, TaskCompletionSource> _calls = [];
     private readonly ManagerAddress _address;
     private readonly KnownManagers _managers;
     private readonly NodeKeys _keys;
@@ -32,11 +35,6 @@ internal sealed partial class NodeLife : IAsyncDisposable
     private CancellationTokenSource? _managerStart;
     private CertificateRenewer? _renewer;
     private Exception? _stopError;
-    private TaskCompletionSource? _entering;
-    private TaskCompletionSource? _leaving;
-    private TaskCompletionSource? _pausing;
-    private TaskCompletionSource? _ending;
-    private DateTimeOffset? _timerDue;
     private bool _isStepping;
 
     public NodeLife(NodeContext context, NodeTelemetry telemetry)
@@ -44,7 +42,7 @@ internal sealed partial class NodeLife : IAsyncDisposable
         (_context, _telemetry) = (context, telemetry);
         _machine = new NodeLifeMachine(context.Dependencies.ManagerState is not null, context.Options.StartTimeout);
         _clock = new MonotonicClock(context.Time);
-        _timer = context.Time.CreateTimer(_ => context.Mailbox.Post(OnTimer), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = new MailboxTimer(context.Mailbox, () => _clock.Now, () => Step(new NodeLifeInput.Ticked()));
         _random = new SeededRandom(context.Dependencies.Seed, 2);
         _address = new ManagerAddress(() => context.Options, context.Dependencies.Transport, context.Dependencies.Identity);
         _managers = new KnownManagers(context, _address);
@@ -54,12 +52,11 @@ internal sealed partial class NodeLife : IAsyncDisposable
             context, _keys, _address, _managers, telemetry, OnManagerAccepted,
             logFailed: error => Step(new NodeLifeInput.ManagerLogFailed(error)),
             removed: withNode => Step(new NodeLifeInput.MemberRemoved(withNode)));
-        _agent = new AgentRunner(context, _address, _managers, this);
+        _agent = new AgentRunner(context, _manager, _address, _managers, telemetry, Step);
         _managers.Found = _agent.AddManagers;
         telemetry.Manager = () => _manager.Manager;
         telemetry.ManagerAddresses = () => _managers.Addresses;
-        telemetry.TaskCounts = () => _agent.TaskCounts;
-        telemetry.AgentProblem = () => _agent.Problem;
+        telemetry.Agent = () => _agent.Agent;
         _controlApi = new ControlApiInvoker(context, () => _manager.ControlApi, _managers, telemetry);
         Client = new SwarmClient(_controlApi, context.Time, SwarmClient.DefaultCallTimeout);
     }
@@ -97,48 +94,25 @@ internal sealed partial class NodeLife : IAsyncDisposable
     /// <summary>Loads the identity of the node and starts its parts.</summary>
     /// <param name="otherwise">The action if the node does not belong to a cluster yet.</param>
     /// <param name="cancellationToken">Cancels the start. Everything is stopped again.</param>
-    public async Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
+    public Task EnterAsync(EntryKind otherwise, CancellationToken cancellationToken)
     {
-        var entering = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        _entering = entering;
         _telemetry.Reset();
-        Step(new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster));
-        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.CancelEnter()))))
-        {
-            await entering.Task;
-        }
+        return CallAsync(UserCall.Enter, new NodeLifeInput.Enter(otherwise, _context.ForcesNewCluster), cancellationToken);
     }
 
     /// <summary>Leaves the cluster and deletes its state.</summary>
     /// <param name="force">True to leave without a demotion.</param>
     /// <param name="cancellationToken">Cancels the wait for the demotion.</param>
-    public async Task LeaveAsync(bool force, CancellationToken cancellationToken)
-    {
-        TaskCompletionSource leaving = _leaving ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Step(new NodeLifeInput.Leave(force));
-        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.CancelLeave()))))
-        {
-            await leaving.Task;
-        }
-    }
+    public Task LeaveAsync(bool force, CancellationToken cancellationToken) =>
+        CallAsync(UserCall.Leave, new NodeLifeInput.Leave(force), cancellationToken);
 
     /// <summary>Stops all parts. The node stays in its cluster, and can enter it again. Its tasks continue where possible.</summary>
     /// <exception cref="SwarmException">The node is not running.</exception>
     /// <exception cref="OperationCanceledException">The node stopped permanently.</exception>
-    public Task PauseAsync()
-    {
-        TaskCompletionSource pausing = _pausing ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Step(new NodeLifeInput.Pause());
-        return pausing.Task;
-    }
+    public Task PauseAsync() => CallAsync(UserCall.Pause, new NodeLifeInput.Pause(), CancellationToken.None);
 
     /// <summary>Stops the node permanently.</summary>
-    public Task StopAsync(bool endTasks)
-    {
-        TaskCompletionSource ending = _ending ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Step(new NodeLifeInput.Stop(endTasks));
-        return ending.Task;
-    }
+    public Task StopAsync(bool endTasks) => CallAsync(UserCall.Stop, new NodeLifeInput.Stop(endTasks), CancellationToken.None);
 
     public IRpcConnection ConnectToManager(int attempt)
     {
@@ -151,10 +125,23 @@ internal sealed partial class NodeLife : IAsyncDisposable
         return _context.CreateConnector().Connect(managers[attempt % managers.Count], SwarmRoleNames.Manager);
     }
 
-    public ValueTask DisposeAsync()
+    /// <summary>Releases the timer. Call it after the node has stopped, on any thread.</summary>
+    public void Dispose()
     {
         _stopping.Dispose();
-        return _timer.DisposeAsync();
+        _timer.Stop();
+    }
+
+    // Calls of the same kind share one result.
+    private async Task CallAsync(UserCall call, NodeLifeInput input, CancellationToken cancellationToken)
+    {
+        _calls.TryAdd(call, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        Task ended = _calls[call].Task;
+        Step(input);
+        using (cancellationToken.Register(() => _context.Mailbox.Post(() => Step(new NodeLifeInput.Cancel(call)))))
+        {
+            await ended;
+        }
     }
 
     // An output can cause a new input. The queue makes sure that all outputs of the previous input are executed first.
@@ -178,32 +165,13 @@ internal sealed partial class NodeLife : IAsyncDisposable
         }
 
         _isStepping = false;
-        SetTimer();
+        _timer.Set(_machine.NextDue);
     }
 
     private void OnManagerAccepted()
     {
         _renewer?.OnManagerAccepted();
         Step(new NodeLifeInput.ManagerAccepted());
-    }
-
-    private void SetTimer()
-    {
-        DateTimeOffset? due = _machine.NextDue;
-        if (due != _timerDue)
-        {
-            _timerDue = due;
-
-            // Timers ignore fractions of a millisecond, so round up. If a timer fires too early, it is set again.
-            double wait = due is { } time ? Math.Clamp((time - _clock.Now).TotalMilliseconds, 0, TimeSpan.MillisecondsPerDay) : -1;
-            _timer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(wait)), Timeout.InfiniteTimeSpan);
-        }
-    }
-
-    private void OnTimer()
-    {
-        _timerDue = null;
-        Step(new NodeLifeInput.Ticked());
     }
 
     private void Execute(NodeLifeOutput output)
@@ -213,11 +181,8 @@ internal sealed partial class NodeLife : IAsyncDisposable
             case NodeLifeOutput.LoadIdentity:
                 Run(LoadIdentity, static e => new NodeLifeInput.EntryFailed(e));
                 break;
-            case NodeLifeOutput.CreateCluster:
-                Run(() => _entry.CreateAsync(_stopping.Token), static e => new NodeLifeInput.EntryFailed(e));
-                break;
-            case NodeLifeOutput.JoinCluster:
-                Run(() => _entry.JoinAsync(_stopping.Token), static e => new NodeLifeInput.EntryFailed(e));
+            case NodeLifeOutput.CreateIdentity create:
+                Run(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e));
                 break;
             case NodeLifeOutput.StartRenewal:
                 StartRenewal();
@@ -226,7 +191,7 @@ internal sealed partial class NodeLife : IAsyncDisposable
                 _renewer!.RenewNow();
                 break;
             case NodeLifeOutput.StartAgent:
-                Run(StartAgentAsync, static e => new NodeLifeInput.AgentFailed(e));
+                Run(() => _agent.StartAsync(_renewer!, _random, _stopping.Token), static e => new NodeLifeInput.AgentFailed(e));
                 break;
             case NodeLifeOutput.StopAgent stop:
                 StopPart(() => StopAgentAsync(stop.EndTasks), new NodeLifeInput.AgentStopped());
@@ -298,18 +263,12 @@ internal sealed partial class NodeLife : IAsyncDisposable
             RootReplacing = _manager.ReplaceRootKey,
             Renewed = () =>
             {
-                _agent.ReopenSession();
+                _agent.Agent?.ReopenSession();
                 Step(new NodeLifeInput.CertificateRenewed(_context.Current.Role));
             },
         };
         _renewer.Start(_stopping.Token);
         _controlApi.Open();
-    }
-
-    private async Task<NodeLifeInput> StartAgentAsync()
-    {
-        await _agent.StartAsync(() => Manager is null ? null : _address.Local, _random, _stopping.Token);
-        return new NodeLifeInput.AgentStarted();
     }
 
     private Task StopAgentAsync(bool endTasks)
@@ -398,5 +357,89 @@ internal sealed partial class NodeLife : IAsyncDisposable
         }
 
         Step(stopped);
+    }
+
+    private void Report(NodeLifeOutput output)
+    {
+        string nodeId = _context.Credentials.Current?.NodeId ?? "";
+        string clusterId = _context.Credentials.Current?.Organization ?? "";
+        switch (output)
+        {
+            case NodeLifeOutput.CallEnded ended:
+                OnCallEnded(ended.Call, ended.Error);
+                break;
+            case NodeLifeOutput.ManagerWorks works:
+                _telemetry.ManagerProblem = "";
+                if (works.IsNews)
+                {
+                    HostingLog.RoleFollowed(_context.Logger, nodeId, _context.Current.Role);
+                    _context.Mailbox.Post(() => OnPromoted?.Invoke());
+                }
+
+                break;
+            case NodeLifeOutput.ManagerEnded ended:
+                _telemetry.ManagerProblem = "";
+                if (ended.IsWorker)
+                {
+                    HostingLog.RoleFollowed(_context.Logger, nodeId, _context.Current.Role);
+                }
+
+                break;
+            case NodeLifeOutput.ManagerFailed failed:
+                OnManagerFailed(failed, nodeId);
+                break;
+            case NodeLifeOutput.MemberRemoved:
+                HostingLog.TakenOut(_context.Logger, nodeId);
+                break;
+            case NodeLifeOutput.NodeRemoved:
+                // The agent continues to connect, because the information can come from a manager without a majority. The tasks of this
+                // node stop only when its managers request it.
+                HostingLog.Removed(_context.Logger, nodeId, clusterId);
+                break;
+            default:
+                throw new InvalidOperationException($"the output {output} is not supported");
+        }
+    }
+
+    private void OnCallEnded(UserCall call, Exception? error)
+    {
+        if (call == UserCall.Enter && error is not null)
+        {
+            _telemetry.StateReason = State is SwarmNodeState.Locked or SwarmNodeState.Failed ? error.Message : "";
+        }
+        else if (call == UserCall.Enter && State is SwarmNodeState.Worker or SwarmNodeState.Manager)
+        {
+            HostingLog.Runs(_context.Logger, _context.Current.NodeId, _context.Current.Organization, _context.Current.Role);
+        }
+
+        _calls.Remove(call, out TaskCompletionSource? waiting);
+        if (error is null)
+        {
+            waiting?.SetResult();
+        }
+        else
+        {
+            waiting?.SetException(error);
+        }
+    }
+
+    private void OnManagerFailed(NodeLifeOutput.ManagerFailed failed, string nodeId)
+    {
+        string reason = failed.Error.Message;
+        _telemetry.ManagerProblem = reason;
+        if (failed.RetryDelay is not { } delay)
+        {
+            _telemetry.ManagerProblem = $"{reason.TrimEnd('.')}. To give this manager a new log, run 'swarmctl node demote {nodeId}' "
+                + $"on another manager, wait until this node is a worker, then run 'swarmctl node promote {nodeId}'";
+            HostingLog.LogUnusable(_context.Logger, nodeId, _telemetry.ManagerProblem);
+        }
+        else if (failed.WasRunning)
+        {
+            HostingLog.ManagerFailed(_context.Logger, nodeId, reason, GoDuration.Format(delay));
+        }
+        else if (failed.Error is not SwarmException e || !RpcErrors.IsNodeRemovedError(e.Code, reason))
+        {
+            HostingLog.RoleNotFollowed(_context.Logger, nodeId, _context.Current.Role, GoDuration.Format(delay), reason);
+        }
     }
 }

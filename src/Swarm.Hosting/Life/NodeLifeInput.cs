@@ -13,15 +13,12 @@ internal abstract record NodeLifeInput
     /// <param name="ForcesNewCluster">True if this start makes the node the only manager. Then an error of its log ends the start.</param>
     internal sealed record Enter(EntryKind Otherwise, bool ForcesNewCluster = false) : NodeLifeInput;
 
-    /// <summary>The user cancels the start.</summary>
-    internal sealed record CancelEnter : NodeLifeInput;
-
     /// <summary>The user lets the node leave its cluster.</summary>
     /// <param name="Force">True to leave without a demotion.</param>
     internal sealed record Leave(bool Force) : NodeLifeInput;
 
-    /// <summary>The user no longer waits for the demotion. The node stays in its cluster.</summary>
-    internal sealed record CancelLeave : NodeLifeInput;
+    /// <summary>The user cancels the start, or no longer waits for the demotion. In the second case, the node stays in its cluster.</summary>
+    internal sealed record Cancel(UserCall Call) : NodeLifeInput;
 
     /// <summary>The user stops all parts of the node, to enter the same cluster again.</summary>
     internal sealed record Pause : NodeLifeInput;
@@ -29,21 +26,14 @@ internal abstract record NodeLifeInput
     /// <summary>The user stops the node permanently.</summary>
     internal sealed record Stop(bool EndTasks) : NodeLifeInput;
 
-    /// <summary>The node belongs to a cluster since an earlier start.</summary>
-    /// <param name="Role">The role in its certificate.</param>
-    /// <param name="WasMember">True if the node was accepted as a manager before.</param>
-    /// <param name="HasManagerData">True if the node has data of a manager.</param>
-    internal sealed record IdentityLoaded(NodeRole Role, bool WasMember, bool HasManagerData) : NodeLifeInput;
-
     /// <summary>The node does not belong to a cluster yet.</summary>
     internal sealed record NoIdentity : NodeLifeInput;
 
-    /// <summary>The node created or joined a cluster.</summary>
-    internal sealed record Entered(NodeRole Role) : NodeLifeInput
-    {
-        /// <summary>Gets whether the node joined, although its options allow it to create the cluster.</summary>
-        public bool HasJoined { get; init; }
-    }
+    /// <summary>The node has its identity in a cluster.</summary>
+    /// <param name="Origin">Where the identity comes from.</param>
+    /// <param name="Role">The role in its certificate.</param>
+    /// <param name="HasManagerData">True if the node has data of a manager.</param>
+    internal sealed record Entered(IdentityOrigin Origin, NodeRole Role, bool HasManagerData = false) : NodeLifeInput;
 
     /// <summary>The node could not load its identity, or could not create or join a cluster.</summary>
     internal sealed record EntryFailed(Exception Error) : NodeLifeInput;
@@ -104,6 +94,16 @@ internal abstract record NodeLifeInput
     internal sealed record Ticked : NodeLifeInput;
 }
 
+/// <summary>A call of the user that waits for its result. Each has an input with the same name.</summary>
+internal enum UserCall
+{
+    None,
+    Enter,
+    Leave,
+    Pause,
+    Stop,
+}
+
 /// <summary>The way in which a node without a cluster gets one.</summary>
 internal enum EntryKind
 {
@@ -115,4 +115,19 @@ internal enum EntryKind
 
     /// <summary>The node joins a cluster.</summary>
     Join,
+}
+
+/// <summary>The way in which the node got its identity at this start.</summary>
+internal enum IdentityOrigin
+{
+    /// <summary>The node belongs to the cluster since an earlier start.</summary>
+    Loaded,
+
+    /// <summary>As <see cref="Loaded"/>, and the node was accepted as a manager before.</summary>
+    LoadedAsMember,
+
+    Created,
+
+    /// <summary>The node joined. This also happens with <see cref="EntryKind.Create"/>, if the cluster already exists.</summary>
+    Joined,
 }

@@ -16,18 +16,21 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
 {
     private readonly List<NodeLifeOutput> _outputs = [];
     private Stage _stage;
-    private UserCall _call;
     private PartState _agent;
     private NodeLifeInput.Enter _enter = new(EntryKind.None);
     private DateTimeOffset? _startDeadline;
     private Ending? _ending;
+
+    // The call that waits for its result. It is never Stop: a permanent stop interrupts the other calls, and is a part of the ending.
+    private UserCall _call;
+    private LeaveStep _leave;
 
     // The state that the node reports while it is in no cluster.
     private SwarmNodeState _outside;
 
     // Null while the node is in no cluster.
     private ManagerRoleMachine? _manager;
-    private Origin _origin;
+    private IdentityOrigin _origin;
 
     // Whether the cluster uses the node: its agent or its manager part was running, or the other managers accepted it.
     private bool _isUsed;
@@ -37,38 +40,24 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     {
         Closed,
         Loading,
-        Creating,
-        Joining,
+        CreatingIdentity,
         Open,
         Closing,
         Stopped,
     }
 
-    // The call that waits for its result. A permanent stop can interrupt each of them.
-    private enum UserCall
+    // Has a meaning only during the call Leave.
+    private enum LeaveStep
     {
-        None,
-        Enter,
-        Pause,
-        Leave,
-        LeaveAfterDemotion,
-        LeaveWithForce,
-    }
-
-    // How the node came into its cluster at this start.
-    private enum Origin
-    {
-        Loaded,
-        LoadedAsMember,
-        Created,
-        Joined,
+        RequestDemotion,
+        WaitForDemotion,
+        Force,
     }
 
     /// <summary>Gets the relation between the node and its cluster.</summary>
     public SwarmNodeState State => IsLeaving ? SwarmNodeState.Leaving
-        : _stage == Stage.Creating ? SwarmNodeState.Creating
-        : _stage == Stage.Joining ? SwarmNodeState.Joining
-        : _manager?.State ?? _outside;
+        : _stage != Stage.CreatingIdentity ? _manager?.State ?? _outside
+        : _enter.Otherwise == EntryKind.Create ? SwarmNodeState.Creating : SwarmNodeState.Joining;
 
     /// <summary>Gets the phase of the node's parts.</summary>
     public SwarmNodePhase Phase { get; private set; }
@@ -83,11 +72,11 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
     public DateTimeOffset? NextDue => _ending is not null ? null
         : _startDeadline is null || _manager?.NextDue < _startDeadline ? _manager?.NextDue : _startDeadline;
 
-    private bool IsLeaving => _call is UserCall.Leave or UserCall.LeaveAfterDemotion or UserCall.LeaveWithForce;
+    private bool IsLeaving => _call == UserCall.Leave;
 
     private bool IsRunning => _manager is not null && _ending is null && _call == UserCall.None;
 
-    private bool IsNew => _origin is Origin.Created or Origin.Joined;
+    private bool IsNew => _origin is IdentityOrigin.Created or IdentityOrigin.Joined;
 
     /// <summary>Processes one input, and returns the actions to execute, in order.</summary>
     public IReadOnlyList<NodeLifeOutput> Step(NodeLifeInput input, DateTimeOffset now)
@@ -114,8 +103,6 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         return [.. _outputs];
     }
 
-    private static SwarmException Rejection(string reason) => new(SwarmErrorCode.FailedPrecondition, reason);
-
     private void Process(NodeLifeInput input, DateTimeOffset now)
     {
         switch (input)
@@ -124,40 +111,42 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
                 (_stage, _call, _enter) = (Stage.Loading, UserCall.Enter, enter);
                 _outputs.Add(new NodeLifeOutput.LoadIdentity());
                 break;
-            case NodeLifeInput.CancelEnter when _call == UserCall.Enter:
+            case NodeLifeInput.Cancel { Call: UserCall.Enter } when _call == UserCall.Enter:
                 End(new OperationCanceledException("the start of the node was cancelled"));
                 break;
             case NodeLifeInput.Leave leave:
                 OnLeave(leave.Force);
                 break;
-            case NodeLifeInput.CancelLeave when IsLeaving && _ending is null:
-                EndCall(new NodeLifeOutput.LeaveEnded(new OperationCanceledException("the node stays in its cluster")));
+            case NodeLifeInput.Cancel { Call: UserCall.Leave } when IsLeaving && _ending is null:
+                EndCall(new OperationCanceledException("the node stays in its cluster"));
                 break;
             case NodeLifeInput.DemotionFailed failed when IsLeaving && _ending is null && _manager is { IsOut: false }:
-                EndCall(new NodeLifeOutput.LeaveEnded(failed.Error));
+                EndCall(failed.Error);
                 break;
             case NodeLifeInput.Pause when IsRunning:
                 _call = UserCall.Pause;
                 End(null);
                 break;
             case NodeLifeInput.Pause when _call != UserCall.Pause:
-                _outputs.Add(new NodeLifeOutput.PauseEnded(Rejection("the node is not running, or it is leaving its cluster")));
+                Reject(UserCall.Pause, "the node is not running, or it is leaving its cluster");
                 break;
             case NodeLifeInput.Stop when _stage is Stage.Closed or Stage.Stopped:
                 _stage = Stage.Stopped;
-                _outputs.Add(new NodeLifeOutput.StopEnded(null));
+                _outputs.Add(new NodeLifeOutput.CallEnded(UserCall.Stop, null));
                 break;
             case NodeLifeInput.Stop stop:
                 _ending = End(null, stop.EndTasks) with { IsFinal = true };
                 break;
-            case NodeLifeInput.NoIdentity:
-                OnNoIdentity();
+            case NodeLifeInput.NoIdentity when _ending is null && _enter.Otherwise != EntryKind.None:
+                _stage = Stage.CreatingIdentity;
+                _outputs.Add(new NodeLifeOutput.CreateIdentity(_enter.Otherwise));
                 break;
-            case NodeLifeInput.IdentityLoaded loaded:
-                OnEntered(loaded.WasMember ? Origin.LoadedAsMember : Origin.Loaded, loaded.Role, loaded.HasManagerData);
+            case NodeLifeInput.NoIdentity:
+                (_stage, _outside) = (Stage.Open, SwarmNodeState.NoCluster);
+                End(null);
                 break;
             case NodeLifeInput.Entered entered:
-                OnEntered(_stage == Stage.Joining || entered.HasJoined ? Origin.Joined : Origin.Created, entered.Role, hasData: false);
+                OnEntered(entered);
                 break;
             case NodeLifeInput.EntryFailed failed:
                 _outside = _ending is not null ? _outside : _stage == Stage.Loading ? SwarmNodeState.Failed : SwarmNodeState.NoCluster;
@@ -215,16 +204,16 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
             _startDeadline ??= now + startTimeout;
             if (!waitsForManager || now >= _startDeadline)
             {
-                EndCall(new NodeLifeOutput.EnterEnded(null));
+                EndCall(null);
             }
         }
-        else if (_call == UserCall.LeaveWithForce || (IsLeaving && manager.IsOut))
+        else if (IsLeaving && (_leave == LeaveStep.Force || manager.IsOut))
         {
             End(null, endsTasks: true, deletesState: true);
         }
-        else if (_call == UserCall.Leave && manager.Role == NodeRole.Manager)
+        else if (IsLeaving && _leave == LeaveStep.RequestDemotion && manager.Role == NodeRole.Manager)
         {
-            _call = UserCall.LeaveAfterDemotion;
+            _leave = LeaveStep.WaitForDemotion;
             _outputs.Add(new NodeLifeOutput.Demote());
         }
     }
@@ -244,7 +233,7 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         else if (_agent == PartState.Off)
         {
             _stage = Stage.Closing;
-            if (ending.IsFailure && _manager is not null && _origin == Origin.Joined && !_isUsed)
+            if (ending.IsFailure && _manager is not null && _origin == IdentityOrigin.Joined && !_isUsed)
             {
                 _outputs.Add(new NodeLifeOutput.DeleteIdentity());
             }
@@ -253,29 +242,10 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         }
     }
 
-    private void OnNoIdentity()
+    private void OnEntered(NodeLifeInput.Entered entered)
     {
-        switch (_ending is null ? _enter.Otherwise : EntryKind.None)
-        {
-            case EntryKind.Create:
-                _stage = Stage.Creating;
-                _outputs.Add(new NodeLifeOutput.CreateCluster());
-                break;
-            case EntryKind.Join:
-                _stage = Stage.Joining;
-                _outputs.Add(new NodeLifeOutput.JoinCluster());
-                break;
-            default:
-                (_stage, _outside) = (Stage.Open, SwarmNodeState.NoCluster);
-                End(null);
-                break;
-        }
-    }
-
-    private void OnEntered(Origin origin, NodeRole role, bool hasData)
-    {
-        (_stage, _origin, _isUsed) = (Stage.Open, origin, false);
-        _manager = new ManagerRoleMachine(followsRole, role, hasData, _outputs);
+        (_stage, _origin, _isUsed) = (Stage.Open, entered.Origin, false);
+        _manager = new ManagerRoleMachine(followsRole, entered.Role, entered.HasManagerData, _outputs);
         if (_ending is null)
         {
             _outputs.Add(new NodeLifeOutput.StartRenewal());
@@ -290,23 +260,24 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
             && (ManagerRoleMachine.NeedsNewLog(failed.Error) || failed.Error.InnerException is LogIOException);
         return failed.Error is OperationCanceledException
             || _call != UserCall.Enter
-            || (failed.KnowsOthers && (_origin == Origin.Loaded || (_origin == Origin.LoadedAsMember && isLogFailure)));
+            || (failed.KnowsOthers && (_origin == IdentityOrigin.Loaded || (_origin == IdentityOrigin.LoadedAsMember && isLogFailure)));
     }
 
     private void OnLeave(bool force)
     {
         if (IsLeaving || IsRunning)
         {
-            _call = force ? UserCall.LeaveWithForce : IsLeaving ? _call : UserCall.Leave;
+            _leave = force ? LeaveStep.Force : IsLeaving ? _leave : LeaveStep.RequestDemotion;
+            _call = UserCall.Leave;
         }
         else if (force && CanEnter && _outside is SwarmNodeState.Locked or SwarmNodeState.Failed)
         {
-            (_stage, _call) = (Stage.Open, UserCall.LeaveWithForce);
+            (_stage, _call, _leave) = (Stage.Open, UserCall.Leave, LeaveStep.Force);
             End(null, deletesState: true);
         }
         else
         {
-            _outputs.Add(new NodeLifeOutput.LeaveEnded(Rejection("the node is not running. Start it, then let it leave.")));
+            Reject(UserCall.Leave, "the node is not running. Start it, then let it leave.");
         }
     }
 
@@ -316,22 +287,20 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         (_stage, _manager, _ending) = (ending.IsFinal ? Stage.Stopped : Stage.Closed, null, null);
         if (_call == UserCall.Enter)
         {
-            EndCall(new NodeLifeOutput.EnterEnded(
-                ending.Error ?? (ending.IsFinal ? new OperationCanceledException("the node was stopped during its start") : null)));
+            EndCall(ending.Error ?? (ending.IsFinal ? new OperationCanceledException("the node was stopped during its start") : null));
         }
         else if (_call == UserCall.Pause)
         {
-            EndCall(new NodeLifeOutput.PauseEnded(ending.IsFinal ? new OperationCanceledException("the node was stopped") : error));
+            EndCall(ending.IsFinal ? new OperationCanceledException("the node was stopped") : error);
         }
         else if (IsLeaving)
         {
-            EndCall(new NodeLifeOutput.LeaveEnded(
-                ending.DeletesState ? error : new OperationCanceledException("the node was stopped before it left its cluster")));
+            EndCall(ending.DeletesState ? error : new OperationCanceledException("the node was stopped before it left its cluster"));
         }
 
         if (ending.IsFinal)
         {
-            _outputs.Add(new NodeLifeOutput.StopEnded(error));
+            _outputs.Add(new NodeLifeOutput.CallEnded(UserCall.Stop, error));
         }
     }
 
@@ -359,11 +328,14 @@ internal sealed class NodeLifeMachine(bool followsRole, TimeSpan startTimeout)
         return _ending = _ending with { EndsTasks = _ending.EndsTasks || endsTasks };
     }
 
-    private void EndCall(NodeLifeOutput result)
+    private void EndCall(Exception? error)
     {
+        _outputs.Add(new NodeLifeOutput.CallEnded(_call, error));
         (_call, _startDeadline) = (UserCall.None, null);
-        _outputs.Add(result);
     }
+
+    private void Reject(UserCall call, string reason) =>
+        _outputs.Add(new NodeLifeOutput.CallEnded(call, new SwarmException(SwarmErrorCode.FailedPrecondition, reason)));
 
     /// <summary>The end of a stay in a cluster: all parts stop, then everything is closed.</summary>
     /// <param name="Error">The reason if the start failed or was cancelled.</param>

@@ -4,14 +4,11 @@ namespace Swarm.Hosting.Life;
 /// <summary>An output of <see cref="NodeLifeMachine"/>. <see cref="NodeLife"/> executes it.</summary>
 internal abstract record NodeLifeOutput
 {
-    /// <summary>Load the identity of the node. Ends with IdentityLoaded, NoIdentity or EntryFailed.</summary>
+    /// <summary>Load the identity of the node. Ends with Entered, NoIdentity or EntryFailed.</summary>
     internal sealed record LoadIdentity : NodeLifeOutput;
 
-    /// <summary>Create a cluster. Ends with Entered or EntryFailed.</summary>
-    internal sealed record CreateCluster : NodeLifeOutput;
-
-    /// <summary>Join a cluster. Ends with Entered or EntryFailed.</summary>
-    internal sealed record JoinCluster : NodeLifeOutput;
+    /// <summary>Create or join a cluster. Ends with Entered or EntryFailed.</summary>
+    internal sealed record CreateIdentity(EntryKind Kind) : NodeLifeOutput;
 
     /// <summary>Start to renew the certificate in time. <see cref="Close"/> ends this.</summary>
     internal sealed record StartRenewal : NodeLifeOutput;
@@ -50,21 +47,10 @@ internal abstract record NodeLifeOutput
     /// <param name="DeletesState">True to delete the state of the cluster after that.</param>
     internal sealed record Close(bool DeletesState) : NodeLifeOutput;
 
-    /// <summary>Report the end of the start to the user.</summary>
+    /// <summary>Report the result of a call to the user.</summary>
+    /// <param name="Call">The call.</param>
     /// <param name="Error">The error. Null after success.</param>
-    internal sealed record EnterEnded(Exception? Error) : NodeLifeOutput;
-
-    /// <summary>Report to the user that the node has left its cluster.</summary>
-    /// <param name="Error">The error if the node is still in the cluster. Null after success.</param>
-    internal sealed record LeaveEnded(Exception? Error) : NodeLifeOutput;
-
-    /// <summary>Report to the user that all parts have stopped, and that the node can enter its cluster again.</summary>
-    /// <param name="Error">The error if the node was not running, or has stopped permanently. Null after success.</param>
-    internal sealed record PauseEnded(Exception? Error) : NodeLifeOutput;
-
-    /// <summary>Report to the user that the node has stopped permanently.</summary>
-    /// <param name="Error">The first error of a part that could not stop normally. Null if there was none.</param>
-    internal sealed record StopEnded(Exception? Error) : NodeLifeOutput;
+    internal sealed record CallEnded(UserCall Call, Exception? Error) : NodeLifeOutput;
 
     /// <summary>Report that the manager part works.</summary>
     /// <param name="IsNews">True if the node is already running, so that this must be logged.</param>

@@ -4,7 +4,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Hosting.Life;
 using Swarm.Manager;
 using Swarm.Raft;
 using Swarm.Rpc;

@@ -2,6 +2,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Manager;
@@ -76,11 +77,8 @@ internal sealed class NodeTelemetry : IDisposable
     public Func<IReadOnlyDictionary<string, string>> ManagerAddresses { get; set; } =
         static () => ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>Gets or sets a function that returns the number of tasks of the running agent, by state.</summary>
-    public Func<IReadOnlyDictionary<TaskState, int>> TaskCounts { get; set; } = static () => ImmutableDictionary<TaskState, int>.Empty;
-
-    /// <summary>Gets or sets a function that returns why the node cannot run new tasks. Empty if there is no problem.</summary>
-    public Func<string> AgentProblem { get; set; } = static () => "";
+    /// <summary>Gets or sets a function that returns the agent. Null if there is none.</summary>
+    public Func<SwarmAgent?> Agent { get; set; } = static () => null;
 
     /// <summary>Gets the address of the manager with which the agent has a session. Empty if there is no session.</summary>
     public string SessionManager => _session.Manager;
@@ -137,7 +135,7 @@ internal sealed class NodeTelemetry : IDisposable
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,
             ManagerProblem = ManagerProblem,
-            AgentProblem = AgentProblem(),
+            AgentProblem = Agent()?.Problem ?? "",
             Managers = State is SwarmNodeState.Worker or SwarmNodeState.Manager
                 ? ManagerAddresses()
                 : ImmutableSortedDictionary<string, string>.Empty,
@@ -161,7 +159,7 @@ internal sealed class NodeTelemetry : IDisposable
     private IEnumerable<Measurement<long>> Ready() =>
         Phase == SwarmNodePhase.Stopped ? [] : [new Measurement<long>(Status().IsReady ? 1 : 0, NodeTags())];
 
-    private IEnumerable<Measurement<long>> Tasks() => TaskCounts().Select(
+    private IEnumerable<Measurement<long>> Tasks() => Agent() is not { } agent ? [] : agent.TaskCounts.Select(
         c => new Measurement<long>(c.Value, [.. NodeTags(), new("state", c.Key.ToString().ToLowerInvariant())]));
 
     private IEnumerable<Measurement<double>> CertificateRemaining() => _context.Credentials.Current is { } current

@@ -35,14 +35,14 @@ public sealed class NodeLifeMachineTests
     {
         Step<NodeLifeOutput.LoadIdentity>(new NodeLifeInput.Enter(EntryKind.None));
         IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(
-            new NodeLifeInput.IdentityLoaded(NodeRole.Manager, WasMember: true, HasManagerData: true), _now);
+            new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
         Assert.Equal([new NodeLifeOutput.StartRenewal(), new NodeLifeOutput.StartManager(), new NodeLifeOutput.StartAgent()], outputs);
 
         Assert.Empty(_machine.Step(new NodeLifeInput.AgentStarted(), _now));
         Assert.Equal(_now + StartTimeout, _machine.NextDue);
         _now += StartTimeout;
 
-        Assert.Null(Step<NodeLifeOutput.EnterEnded>(new NodeLifeInput.Ticked()).Error);
+        Assert.Null(EndCall(UserCall.Enter, new NodeLifeInput.Ticked()).Error);
         Assert.Equal((SwarmNodePhase.Running, SwarmNodeState.Manager), (_machine.Phase, _machine.State));
         Assert.True(Step<NodeLifeOutput.ManagerWorks>(new NodeLifeInput.ManagerStarted()).IsNews);
     }
@@ -54,7 +54,7 @@ public sealed class NodeLifeMachineTests
         _machine.Step(new NodeLifeInput.AgentStarted(), _now);
 
         Assert.Equal(
-            [new NodeLifeOutput.CancelManagerStart(), new NodeLifeOutput.EnterEnded(null)],
+            [new NodeLifeOutput.CancelManagerStart(), new NodeLifeOutput.CallEnded(UserCall.Enter, null)],
             _machine.Step(new NodeLifeInput.CertificateRenewed(NodeRole.Worker), _now));
         Step<NodeLifeOutput.DeleteManagerData>(new NodeLifeInput.ManagerFailed(new OperationCanceledException(), KnowsOthers: true));
 
@@ -66,16 +66,16 @@ public sealed class NodeLifeMachineTests
     public void NewManager_RejectedByTheOthers_FailsTheStart_AndLeavesNothing()
     {
         _machine.Step(new NodeLifeInput.Enter(EntryKind.Join), _now);
-        Step<NodeLifeOutput.JoinCluster>(new NodeLifeInput.NoIdentity());
+        Assert.Equal(EntryKind.Join, Step<NodeLifeOutput.CreateIdentity>(new NodeLifeInput.NoIdentity()).Kind);
         Assert.Equal(SwarmNodeState.Joining, _machine.State);
         Assert.Equal(
             [new NodeLifeOutput.StartRenewal(), new NodeLifeOutput.StartManager()],
-            _machine.Step(new NodeLifeInput.Entered(NodeRole.Manager), _now));
+            _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Joined, NodeRole.Manager), _now));
 
         Assert.Equal(
             [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.DeleteIdentity(), new NodeLifeOutput.Close(DeletesState: false)],
             _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now));
-        Assert.Same(Rejected, Step<NodeLifeOutput.EnterEnded>(new NodeLifeInput.Closed()).Error);
+        Assert.Same(Rejected, EndCall(UserCall.Enter, new NodeLifeInput.Closed()).Error);
         Assert.Equal((SwarmNodeState.NoCluster, true), (_machine.State, _machine.CanEnter));
     }
 
@@ -83,13 +83,16 @@ public sealed class NodeLifeMachineTests
     public void KnownManager_ThatNobodyAccepts_ContinuesAsAWorker_IfThereAreOthers()
     {
         _machine.Step(new NodeLifeInput.Enter(EntryKind.None), _now);
-        _machine.Step(new NodeLifeInput.IdentityLoaded(NodeRole.Manager, WasMember: false, HasManagerData: false), _now);
+        _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Loaded, NodeRole.Manager, HasManagerData: false), _now);
         _machine.Step(new NodeLifeInput.AgentStarted(), _now);
 
         IReadOnlyList<NodeLifeOutput> outputs = _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now);
 
         Assert.Equal(
-            [new NodeLifeOutput.ManagerFailed(Rejected, TimeSpan.FromSeconds(1), WasRunning: false), new NodeLifeOutput.EnterEnded(null)],
+            [
+                new NodeLifeOutput.ManagerFailed(Rejected, TimeSpan.FromSeconds(1), WasRunning: false),
+                new NodeLifeOutput.CallEnded(UserCall.Enter, null),
+            ],
             outputs);
         _now += TimeSpan.FromSeconds(1);
         Step<NodeLifeOutput.StartManager>(new NodeLifeInput.Ticked());
@@ -105,7 +108,7 @@ public sealed class NodeLifeMachineTests
             [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.StopAgent(EndTasks: false)],
             _machine.Step(new NodeLifeInput.ManagerFailed(Rejected, KnowsOthers: true), _now));
         Step<NodeLifeOutput.Close>(new NodeLifeInput.AgentStopped());
-        Step<NodeLifeOutput.EnterEnded>(new NodeLifeInput.Closed());
+        EndCall(UserCall.Enter, new NodeLifeInput.Closed());
         Assert.Equal(SwarmNodeState.Failed, _machine.State);
     }
 
@@ -119,11 +122,11 @@ public sealed class NodeLifeMachineTests
         _machine.Step(new NodeLifeInput.Closed(), _now);
         Assert.Equal((SwarmNodeState.Locked, true), (_machine.State, _machine.CanEnter));
 
-        Assert.IsType<SwarmException>(Step<NodeLifeOutput.LeaveEnded>(new NodeLifeInput.Leave(Force: false)).Error);
+        Assert.IsType<SwarmException>(EndCall(UserCall.Leave, new NodeLifeInput.Leave(Force: false)).Error);
         Assert.Equal(
             [new NodeLifeOutput.CancelAll(), new NodeLifeOutput.Close(DeletesState: true)],
             _machine.Step(new NodeLifeInput.Leave(Force: true), _now));
-        Assert.Null(Step<NodeLifeOutput.LeaveEnded>(new NodeLifeInput.Closed()).Error);
+        Assert.Null(EndCall(UserCall.Leave, new NodeLifeInput.Closed()).Error);
         Assert.Equal(SwarmNodeState.NoCluster, _machine.State);
     }
 
@@ -135,11 +138,11 @@ public sealed class NodeLifeMachineTests
         _machine.Step(new NodeLifeInput.Closed(), _now);
 
         EnterAsManager();
-        _machine.Step(new NodeLifeInput.CancelEnter(), _now);
+        _machine.Step(new NodeLifeInput.Cancel(UserCall.Enter), _now);
         _machine.Step(new NodeLifeInput.AgentFailed(new OperationCanceledException()), _now);
         Step<NodeLifeOutput.Close>(new NodeLifeInput.ManagerFailed(new OperationCanceledException(), KnowsOthers: true));
 
-        Assert.IsType<OperationCanceledException>(Step<NodeLifeOutput.EnterEnded>(new NodeLifeInput.Closed()).Error);
+        Assert.IsType<OperationCanceledException>(EndCall(UserCall.Enter, new NodeLifeInput.Closed()).Error);
         Assert.Equal((SwarmNodeState.Locked, true), (_machine.State, _machine.CanEnter));
     }
 
@@ -156,7 +159,7 @@ public sealed class NodeLifeMachineTests
         Step<NodeLifeOutput.StopManager>(new NodeLifeInput.AgentStopped());
         Assert.False(Step<NodeLifeOutput.Close>(new NodeLifeInput.ManagerStopped()).DeletesState);
 
-        Assert.Null(Step<NodeLifeOutput.PauseEnded>(new NodeLifeInput.Closed()).Error);
+        Assert.Null(EndCall(UserCall.Pause, new NodeLifeInput.Closed()).Error);
         Assert.Equal((SwarmNodeState.Manager, true), (_machine.State, _machine.CanEnter));
         Step<NodeLifeOutput.LoadIdentity>(new NodeLifeInput.Enter(EntryKind.None, ForcesNewCluster: true));
     }
@@ -166,15 +169,15 @@ public sealed class NodeLifeMachineTests
     {
         _machine.Step(new NodeLifeInput.Enter(EntryKind.Join), _now);
         _machine.Step(new NodeLifeInput.NoIdentity(), _now);
-        _machine.Step(new NodeLifeInput.Entered(NodeRole.Worker), _now);
-        _machine.Step(new NodeLifeInput.CancelEnter(), _now);
+        _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.Joined, NodeRole.Worker), _now);
+        _machine.Step(new NodeLifeInput.Cancel(UserCall.Enter), _now);
         Step<NodeLifeOutput.Close>(new NodeLifeInput.AgentFailed(new OperationCanceledException()));
-        Step<NodeLifeOutput.EnterEnded>(new NodeLifeInput.Closed());
+        EndCall(UserCall.Enter, new NodeLifeInput.Closed());
         Assert.Equal(SwarmNodeState.Failed, _machine.State);
 
         _machine.Step(new NodeLifeInput.Leave(Force: true), _now);
 
-        Assert.Null(Step<NodeLifeOutput.LeaveEnded>(new NodeLifeInput.Closed()).Error);
+        Assert.Null(EndCall(UserCall.Leave, new NodeLifeInput.Closed()).Error);
         Assert.Equal((SwarmNodeState.NoCluster, true), (_machine.State, _machine.CanEnter));
     }
 
@@ -187,7 +190,7 @@ public sealed class NodeLifeMachineTests
 
         Step<NodeLifeOutput.Demote>(new NodeLifeInput.Leave(Force: false));
         Assert.Equal(SwarmNodeState.Leaving, _machine.State);
-        Assert.Same(Rejected, Step<NodeLifeOutput.LeaveEnded>(new NodeLifeInput.DemotionFailed(Rejected)).Error);
+        Assert.Same(Rejected, EndCall(UserCall.Leave, new NodeLifeInput.DemotionFailed(Rejected)).Error);
         Assert.Equal((SwarmNodePhase.Running, SwarmNodeState.Manager), (_machine.Phase, _machine.State));
 
         Step<NodeLifeOutput.Demote>(new NodeLifeInput.Leave(Force: false));
@@ -220,7 +223,14 @@ public sealed class NodeLifeMachineTests
     private void EnterAsManager()
     {
         _machine.Step(new NodeLifeInput.Enter(EntryKind.None), _now);
-        _machine.Step(new NodeLifeInput.IdentityLoaded(NodeRole.Manager, WasMember: true, HasManagerData: true), _now);
+        _machine.Step(new NodeLifeInput.Entered(IdentityOrigin.LoadedAsMember, NodeRole.Manager, HasManagerData: true), _now);
+    }
+
+    private NodeLifeOutput.CallEnded EndCall(UserCall call, NodeLifeInput input)
+    {
+        NodeLifeOutput.CallEnded ended = Step<NodeLifeOutput.CallEnded>(input);
+        Assert.Equal(call, ended.Call);
+        return ended;
     }
 
     private T Step<T>(NodeLifeInput input)

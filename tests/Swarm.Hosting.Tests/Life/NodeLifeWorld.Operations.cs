@@ -13,15 +13,15 @@ internal sealed partial class NodeLifeWorld
         {
             case NodeLifeOutput.LoadIdentity:
                 _isCancelled = false;
-                _results.Add(
-                    _certificate is { } role ? new NodeLifeInput.IdentityLoaded(role, _hasData, _hasData) : new NodeLifeInput.NoIdentity());
+                IdentityOrigin origin = _hasData ? IdentityOrigin.LoadedAsMember : IdentityOrigin.Loaded;
+                _results.Add(_certificate is { } role ? new NodeLifeInput.Entered(origin, role, _hasData) : new NodeLifeInput.NoIdentity());
                 break;
-            case NodeLifeOutput.CreateCluster:
-                _results.Add(new NodeLifeInput.Entered(NodeRole.Manager));
+            case NodeLifeOutput.CreateIdentity { Kind: EntryKind.Create }:
+                _results.Add(new NodeLifeInput.Entered(IdentityOrigin.Created, NodeRole.Manager));
                 _isNewCluster = true;
                 break;
-            case NodeLifeOutput.JoinCluster:
-                _results.Add(new NodeLifeInput.Entered(_random.Next(2) == 0 ? NodeRole.Manager : NodeRole.Worker));
+            case NodeLifeOutput.CreateIdentity { Kind: EntryKind.Join }:
+                _results.Add(new NodeLifeInput.Entered(IdentityOrigin.Joined, _random.Next(2) == 0 ? NodeRole.Manager : NodeRole.Worker));
                 break;
             case NodeLifeOutput.StartAgent:
                 Require(_agent == PartState.Off, "the agent already exists");
@@ -109,6 +109,8 @@ internal sealed partial class NodeLifeWorld
     {
         switch (result)
         {
+            case NodeLifeInput.Entered { Origin: IdentityOrigin.Loaded or IdentityOrigin.LoadedAsMember }:
+                return result;
             case NodeLifeInput.Entered when _isCancelled || fails:
                 _isNewCluster = false;
                 return new NodeLifeInput.EntryFailed(_isCancelled ? new OperationCanceledException() : Late);

@@ -54,7 +54,7 @@ internal sealed partial class NodeLifeWorld(ulong seed)
                 Give(new NodeLifeInput.Leave(Force: _random.Next(2) == 0));
                 break;
             case 3 when _random.Next(4) == 0:
-                Give(_random.Next(2) == 0 ? new NodeLifeInput.CancelEnter() : new NodeLifeInput.CancelLeave());
+                Give(new NodeLifeInput.Cancel(_random.Next(2) == 0 ? UserCall.Enter : UserCall.Leave));
                 break;
             case 4 when _random.Next(8) == 0:
                 Give(new NodeLifeInput.Stop(EndTasks: true));
