@@ -19,6 +19,15 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     private readonly SortedDictionary<string, Subscription> _subscriptions = new(StringComparer.Ordinal);
     private readonly List<LogsOutput> _outputs = [];
 
+    private enum MessageKind
+    {
+        None,
+        Lines,
+
+        /// <summary>The last message of a subscription.</summary>
+        Close,
+    }
+
     /// <summary>The number of active subscriptions.</summary>
     internal int Count => _subscriptions.Count;
 
@@ -51,7 +60,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
                 Read(subscription, task.Id);
             }
 
-            subscription.Overloaded = !served;
+            subscription.Follows &= served;
             SendNext(subscription);
         }
 
@@ -64,7 +73,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     {
         foreach (Subscription subscription in _subscriptions.Values)
         {
-            if (subscription.Follows && !subscription.Overloaded && subscription.Matches(task))
+            if (subscription.Follows && subscription.Matches(task))
             {
                 Read(subscription, task.Id);
             }
@@ -159,14 +168,14 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     {
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription))
         {
-            subscription.IsSending = false;
-            if (subscription.CloseSent)
+            if (subscription.InFlight == MessageKind.Close)
             {
                 _subscriptions.Remove(subscriptionId);
                 _outputs.Add(new LogsOutput.Close(subscriptionId, AtOnce: false));
             }
             else
             {
+                subscription.InFlight = MessageKind.None;
                 SendNext(subscription);
             }
         }
@@ -217,7 +226,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
     private void SendNext(Subscription subscription)
     {
-        if (subscription.IsSending || subscription.CloseSent)
+        if (subscription.InFlight != MessageKind.None)
         {
             return;
         }
@@ -235,18 +244,14 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
             message.Messages.Add(subscription.Lines.Dequeue());
         }
 
-        bool over = subscription.ActiveReaders.Count == 0 && subscription.Lines.Count == 0 && (!subscription.Follows || subscription.Overloaded);
+        bool over = subscription.ActiveReaders.Count == 0 && subscription.Lines.Count == 0 && !subscription.Follows;
         if (message.Messages.Count == 0 && !over)
         {
             return;
         }
 
-        if (message.Messages.Count == 0)
-        {
-            message.Close = subscription.CloseSent = true;
-        }
-
-        subscription.IsSending = true;
+        message.Close = message.Messages.Count == 0;
+        subscription.InFlight = message.Close ? MessageKind.Close : MessageKind.Lines;
         _outputs.Add(new LogsOutput.Send(subscription.Id, message));
         if (subscription.IsFull)
         {
@@ -272,13 +277,9 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
         internal SortedSet<string> ActiveReaders { get; } = new(StringComparer.Ordinal);
 
-        internal bool IsSending { get; set; }
+        internal MessageKind InFlight { get; set; }
 
         internal bool IsFull { get; set; }
-
-        internal bool Overloaded { get; set; }
-
-        internal bool CloseSent { get; set; }
 
         internal bool Matches(ApiTask task) =>
             message.Selector is { } selector

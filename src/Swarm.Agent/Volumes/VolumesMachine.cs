@@ -15,9 +15,32 @@ internal sealed class VolumesMachine
 
     private readonly SortedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
+    private enum Goal
+    {
+        Available,
+        Released,
+
+        /// <summary>The managers wait for the report that the volume is released.</summary>
+        ReleasedAndReported,
+    }
+
+    private enum CallState
+    {
+        /// <summary>The next call starts at <see cref="Entry.Due"/>.</summary>
+        Waiting,
+
+        /// <summary>The volume waits for the end of a task.</summary>
+        Blocked,
+        InFlight,
+
+        /// <summary>The managers have changed the volume since the call in flight started. So another call follows.</summary>
+        InFlightOutdated,
+        Done,
+    }
+
     /// <summary>The time of the next retry. Null if there is none.</summary>
     internal DateTimeOffset? NextDue => _entries.Values
-        .Where(static e => !e.IsInFlight && !e.IsDone && !e.IsBlocked).Select(static e => (DateTimeOffset?)e.Due).Min();
+        .Where(static e => e.Call == CallState.Waiting).Select(static e => (DateTimeOffset?)e.Due).Min();
 
     /// <summary>Gets the volumes that are or were available, and are not released yet.</summary>
     internal IEnumerable<VolumeAssignment> Volumes => _entries.Values.Select(static e => e.Volume);
@@ -30,16 +53,12 @@ internal sealed class VolumesMachine
             return;
         }
 
-        Set(volume, now).IsRemoved = false;
+        Set(volume, Goal.Available, now);
     }
 
     /// <summary>Releases a volume, also if it is unknown.</summary>
-    internal void Remove(VolumeAssignment volume, bool isAwaited, DateTimeOffset now)
-    {
-        Entry entry = Set(volume, now);
-        entry.IsRemoved = true;
-        entry.IsAwaited = isAwaited;
-    }
+    internal void Remove(VolumeAssignment volume, bool isAwaited, DateTimeOffset now) =>
+        Set(volume, isAwaited ? Goal.ReleasedAndReported : Goal.Released, now);
 
     /// <summary>Gets the calls that must start now.</summary>
     /// <param name="isUsed">Whether a task still uses a volume. Then the volume is not released yet.</param>
@@ -49,16 +68,14 @@ internal sealed class VolumesMachine
         var steps = new List<VolumeStep>();
         foreach ((string id, Entry entry) in _entries)
         {
-            if (entry.IsInFlight || entry.IsDone || entry.Due > now)
+            if (entry.Call is not (CallState.Waiting or CallState.Blocked) || entry.Due > now)
             {
                 continue;
             }
 
-            entry.IsBlocked = entry.IsRemoved && isUsed(id);
-            if (!entry.IsBlocked)
+            entry.Call = entry.IsRemoved && isUsed(id) ? CallState.Blocked : CallState.InFlight;
+            if (entry.Call == CallState.InFlight)
             {
-                entry.IsInFlight = true;
-                entry.IsChanged = false;
                 steps.Add(new VolumeStep(entry.Volume, entry.IsRemoved));
             }
         }
@@ -74,9 +91,10 @@ internal sealed class VolumesMachine
     internal bool Ended(VolumeStep step, string error, DateTimeOffset now)
     {
         Entry entry = _entries[step.Volume.Id];
-        entry.IsInFlight = false;
+        bool isOutdated = entry.Call == CallState.InFlightOutdated;
+        entry.Call = CallState.Waiting;
         entry.Error = error;
-        if (entry.IsChanged)
+        if (isOutdated)
         {
             entry.Due = now;
             return false;
@@ -90,7 +108,7 @@ internal sealed class VolumesMachine
             return false;
         }
 
-        entry.IsDone = true;
+        entry.Call = CallState.Done;
         entry.Attempts = 0;
         if (!entry.IsRemoved)
         {
@@ -98,15 +116,15 @@ internal sealed class VolumesMachine
         }
 
         _entries.Remove(step.Volume.Id);
-        return entry.IsAwaited;
+        return entry.Goal == Goal.ReleasedAndReported;
     }
 
-    internal bool IsAvailable(string id) => _entries.GetValueOrDefault(id) is { IsDone: true, IsRemoved: false };
+    internal bool IsAvailable(string id) => _entries.GetValueOrDefault(id) is { Call: CallState.Done, Goal: Goal.Available };
 
     /// <summary>Gets the error of the last call for a volume. Empty if there is none.</summary>
     internal string ErrorOf(string id) => _entries.GetValueOrDefault(id)?.Error ?? "";
 
-    private Entry Set(VolumeAssignment volume, DateTimeOffset now)
+    private void Set(VolumeAssignment volume, Goal goal, DateTimeOffset now)
     {
         if (!_entries.TryGetValue(volume.Id, out Entry? entry))
         {
@@ -114,32 +132,22 @@ internal sealed class VolumesMachine
         }
 
         entry.Volume = volume;
-        entry.IsChanged = true;
-        entry.IsDone = entry.IsBlocked = false;
+        entry.Goal = goal;
+        entry.Call = entry.Call is CallState.InFlight or CallState.InFlightOutdated ? CallState.InFlightOutdated : CallState.Waiting;
         entry.Attempts = 0;
         entry.Due = now;
-        return entry;
     }
 
     private sealed class Entry
     {
         public VolumeAssignment Volume { get; set; } = new();
 
+        public Goal Goal { get; set; }
+
         /// <summary>Whether the volume must be released.</summary>
-        public bool IsRemoved { get; set; }
+        public bool IsRemoved => Goal != Goal.Available;
 
-        /// <summary>Whether the managers wait for the report that the volume is released.</summary>
-        public bool IsAwaited { get; set; }
-
-        public bool IsInFlight { get; set; }
-
-        /// <summary>Whether the managers have changed the volume since the call in flight started.</summary>
-        public bool IsChanged { get; set; }
-
-        public bool IsDone { get; set; }
-
-        /// <summary>Whether the volume waits for the end of a task.</summary>
-        public bool IsBlocked { get; set; }
+        public CallState Call { get; set; }
 
         public int Attempts { get; set; }
 

@@ -36,11 +36,9 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
     private GossipTransport? _transport;
     private Task _closing = Task.CompletedTask;
     private volatile IReadOnlyList<NetworkChange> _items = [];
+    private Phase _phase;
     private int _isContentRequested;
     private bool _isUpdatePending;
-    private bool _hasStarted;
-    private bool _hasFailed;
-    private bool _isSettling;
     private bool _isDisposed;
 
     private ForeignEndpoints(DockerGossipOptions options, string directory, Action changed, Mailbox mailbox, ILogger logger)
@@ -49,6 +47,18 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         _name = new GossipName(directory, logger);
         _retry = mailbox.Time.CreateTimer(
             static state => ((ForeignEndpoints)state!).Post(static e => e.OnTimer()), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    private enum Phase
+    {
+        Closed,
+
+        /// <summary>The port could not be opened. This was logged once.</summary>
+        Failed,
+
+        /// <summary>The port is open, but some endpoints may still be unknown.</summary>
+        Settling,
+        Settled,
     }
 
     /// <summary>Creates the exchange, if the options enable it. It uses the network namespace of the calling thread.</summary>
@@ -189,16 +199,16 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
             return;
         }
 
-        if (_transport is null && !TryOpen(content))
+        bool mustStart = _transport is null;
+        if (mustStart && !TryOpen(content))
         {
             return;
         }
 
         _transport!.Machine.SetContent(
             [.. content.Networks.Select(static n => n.Network.Id)], DockerTables.ToEntries(_name.Get(), content), _transport.Now);
-        if (!_hasStarted)
+        if (mustStart)
         {
-            _hasStarted = true;
             _transport.Machine.Start(_transport.Now);
         }
 
@@ -207,7 +217,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
 
     private void OnTimer()
     {
-        _isSettling = false;
+        _phase = _phase == Phase.Settling ? Phase.Settled : _phase;
         Update();
         UpdateItems();
     }
@@ -231,17 +241,17 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
         catch (SocketException e)
         {
             cipher.Dispose();
-            if (!_hasFailed)
+            if (_phase != Phase.Failed)
             {
                 GossipLog.PortNotOpened(_logger, _options.Port, e.Message);
             }
 
-            _hasFailed = true;
+            _phase = Phase.Failed;
             _retry.Change(RetryDelay, Timeout.InfiniteTimeSpan);
             return false;
         }
 
-        (_hasFailed, _hasStarted, _isSettling) = (false, false, true);
+        _phase = Phase.Settling;
         _retry.Change(SettleTime, Timeout.InfiniteTimeSpan);
         _transport.Machine.SetEntryPoints(_managers);
         GossipLog.Joined(_logger, options.Name, options.Address.ToString());
@@ -278,7 +288,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
 
         IReadOnlyList<NetworkChange> items =
             DockerTables.ToItems(content.Networks.SelectMany(n => transport.Machine.GetEntries(n.Network.Id)), content);
-        if (_isSettling)
+        if (_phase == Phase.Settling)
         {
             // Connections to containers that were known before the start continue.
             HashSet<string> current = [.. items.Select(DockerTables.GetId)];
@@ -299,7 +309,7 @@ internal sealed class ForeignEndpoints : IAsyncDisposable
             return;
         }
 
-        _transport = null;
+        (_transport, _phase) = (null, Phase.Closed);
         if (isLeaving)
         {
             // The others do not accept the name again.
