@@ -6,9 +6,9 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 namespace Swarm.Architecture.Tests;
 
 /// <summary>
-/// Checks the folders of the packages that are made of topics. Each top-level folder is a topic or a base folder. A topic names at most one type of
-/// another topic, and two topics never use each other. All topics can use the base folders, which use no topic. The files in the root of a package
-/// connect the topics and contain the options, so the rule does not apply to them.
+/// Checks the top-level folders of all packages. A folder is a topic, unless this class lists it. A topic names at most one type of another topic,
+/// and two topics never use each other. All folders can use the shared folders, which use no topic and have no cycle. The files in the root of a
+/// package connect the topics and contain the options, so the rule does not apply to them.
 /// </summary>
 public sealed class FolderTests
 {
@@ -24,6 +24,30 @@ public sealed class FolderTests
         global using Task = System.Threading.Tasks.Task;
         """;
 
+    private static readonly Dictionary<string, Layout> Layouts = new()
+    {
+        ["Swarm.Agent"] = new(Shared: ["Threading"], Connecting: []),
+        ["Swarm.Client"] = new(Shared: ["Explanations", "Watching"], Connecting: ["Compose"]),
+        ["Swarm.Core"] = new(Shared: [], Connecting: ["Specs"]),
+        ["Swarm.Dashboard"] = new(Shared: ["Contract", "Http", "Rows"], Connecting: []),
+        ["Swarm.EngineApi"] = new(Shared: ["Forwarding", "Http", "Json", "Objects", "Specs"], Connecting: ["Standalone", "Systems"]),
+        ["Swarm.Hosting"] = new(Shared: ["Identity", "Transport"], Connecting: []),
+        ["Swarm.Manager"] = new(Shared: ["Collections", "Reactors", "Store"], Connecting: []),
+        ["Swarm.Rpc"] = new(Shared: ["Callers", "Security"], Connecting: []),
+        ["Swarm.Runtime"] = new(Shared: [], Connecting: ["InProcess", "Processes"]),
+        ["Swarm.Runtime.Docker"] = new(Shared: ["Engine"], Connecting: ["Tasks"]),
+        ["Swarm.Testing"] = new(Shared: ["Checks", "Workload"], Connecting: []),
+    };
+
+    // Each of these packages is one thing, and its folders are layers. So all its folders are shared.
+    private static readonly string[] Layered = ["Swarm.Aspire", "Swarm.Networking", "Swarm.Raft", "Swarm.Scheduler", "Swarm.Store", "Swarm.Yarp"];
+
+    // All compilations use the same objects, so that each assembly is read once.
+    private static readonly PortableExecutableReference[] Assemblies =
+        [.. ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator).Select(path => MetadataReference.CreateFromFile(path))];
+
+    public static TheoryData<string> Packages => [.. FoldersIn("").Where(package => FoldersIn(package).Length > 0)];
+
     [Fact]
     public void FileNames_InSrc_AreUnique() => AssertNone(
         from file in RepositoryRoot.Files("src", "*.cs")
@@ -31,17 +55,19 @@ public sealed class FolderTests
         where twins.Count() > 1
         select string.Join(" and ", twins));
 
+    [Fact]
+    public void ListedPackagesAndFolders_Exist() => AssertNone(
+        Layered.Except(FoldersIn("")).Concat(Layouts.SelectMany(l => l.Value.Shared.Concat(l.Value.Connecting).Except(FoldersIn(l.Key)))));
+
     [Theory]
-    [InlineData("Swarm.Agent", new[] { "Threading" })]
-    [InlineData("Swarm.Hosting", new[] { "Identity", "Transport" })]
-    [InlineData("Swarm.Manager", new[] { "Collections", "Reactors", "Store" })]
-    public void Topics_UseEachOther_ThroughOneTypeAndInOneDirection(string package, string[] baseFolders)
+    [MemberData(nameof(Packages))]
+    public void Folders_OfEachPackage_UseEachOtherOnlyAsTheRuleAllows(string package)
     {
         string folder = Path.Combine(RepositoryRoot.Path, "src", package);
         IEnumerable<(string, string)> files = RepositoryRoot.Files(folder, "*.cs").Select(f => (Path.GetRelativePath(folder, f), File.ReadAllText(f)));
+        Layout layout = Layouts.GetValueOrDefault(package) ?? new(Shared: Layered.Contains(package) ? FoldersIn(package) : [], Connecting: []);
 
-        Assert.All(baseFolders, name => Assert.True(Directory.Exists(Path.Combine(folder, name)), $"{name} does not exist"));
-        AssertNone(FindViolations(package, files, baseFolders));
+        AssertNone(FindViolations(package, files, layout));
     }
 
     [Theory]
@@ -49,7 +75,8 @@ public sealed class FolderTests
     [InlineData("class A { B1 b; int c = B2.Limit; }", "", "", "A names several types of B: B1, B2")]
     [InlineData("class A { B1 b; int c = 1.Twice(); }", "", "", "A names several types of B: B1, B2")]
     [InlineData("class A { B1 b; }", "A a;", "", "A and B use each other: B1 | B and A use each other: A")]
-    [InlineData("class A { }", "", "A a;", "the base folder Base uses A: A")]
+    [InlineData("class A { }", "", "A a;", "the shared folder Base uses A: A")]
+    [InlineData("class A { All all; }", "", "", "A uses the connecting folder Top: All")]
     public void Rule_InSmallPackage_FindsEachViolation(string a, string inB, string inBase, string expected)
     {
         (string, string)[] files =
@@ -57,12 +84,38 @@ public sealed class FolderTests
             ("A/A.cs", a),
             ("B/B1.cs", $"class B1 {{ {inB} }}"),
             ("B/Inner/B2.cs", "static class B2 { public const int Limit = 1; public static int Twice(this int n) => 2 * n; }"),
+            ("B/Options.B.cs", "partial class Options { }"),
             ("Base/Shared.cs", $"class Shared {{ {inBase} }}"),
-            ("Options.cs", "class Options { B1 b; int c = B2.Limit; }"),
+            ("Top/All.cs", "class All { B1 b; int c = B2.Limit; }"),
+            ("Options.cs", "partial class Options { B1 b; int c = B2.Limit; }"),
         ];
 
-        Assert.Equal(expected, string.Join(" | ", FindViolations("Small", files, ["Base"])));
+        Assert.Equal(expected, string.Join(" | ", FindViolations("Small", files, new(Shared: ["Base"], Connecting: ["Top"]))));
     }
+
+    [Theory]
+    [InlineData("", "")]
+    [InlineData("A a;", "A uses B in a cycle: B1, B2 | B uses C in a cycle: C | C uses A in a cycle: A")]
+    public void Rule_InLayers_FindsOnlyCycles(string inC, string expected)
+    {
+        (string, string)[] files =
+        [
+            ("A/A.cs", "class A { B1 one; B2 two; D d; }"),
+            ("B/B.cs", "class B1 { C c; } class B2 { }"),
+            ("C/C.cs", $"class C {{ {inC} }}"),
+            ("D/D.cs", "class D { }"),
+        ];
+
+        Assert.Equal(expected, string.Join(" | ", FindViolations("Small", files, new(Shared: ["A", "B", "C", "D"], Connecting: []))));
+    }
+
+    // Gets the folders with code in a folder of src.
+    private static string[] FoldersIn(string folder) =>
+    [
+        .. Directory.EnumerateDirectories(Path.Combine(RepositoryRoot.Path, "src", folder))
+            .Where(path => RepositoryRoot.Files(path, "*.cs").Any())
+            .Select(path => Path.GetFileName(path)),
+    ];
 
     private static void AssertNone(IEnumerable<string> violations)
     {
@@ -70,13 +123,18 @@ public sealed class FolderTests
         Assert.True(text.Length == 0, text);
     }
 
-    private static IEnumerable<string> FindViolations(string package, IEnumerable<(string Path, string Text)> files, string[] baseFolders)
+    private static IEnumerable<string> FindViolations(string package, IEnumerable<(string Path, string Text)> files, Layout layout)
     {
-        ILookup<(string From, string To), string> uses = FindUses(package, files, baseFolders).Distinct().ToLookup(u => (u.From, u.To), u => u.Type);
+        ILookup<(string From, string To), string> uses = FindUses(package, files, layout).Distinct().ToLookup(u => (u.From, u.To), u => u.Type);
+        bool Reaches(string from, string to, HashSet<string> seen) =>
+            from == to || (seen.Add(from) && uses.Any(use => use.Key.From == from && Reaches(use.Key.To, to, seen)));
+
         foreach (IGrouping<(string From, string To), string> use in uses)
         {
             (string from, string to) = use.Key;
-            string? problem = baseFolders.Contains(from) ? $"the base folder {from} uses {to}"
+            string? problem = layout.Connecting.Contains(to) ? $"{from} uses the connecting folder {to}"
+                : layout.Shared.Contains(to) ? (Reaches(to, from, []) ? $"{from} uses {to} in a cycle" : null)
+                : layout.Shared.Contains(from) ? $"the shared folder {from} uses {to}"
                 : uses.Contains((to, from)) ? $"{from} and {to} use each other"
                 : use.Count() > 1 ? $"{from} names several types of {to}"
                 : null;
@@ -87,41 +145,47 @@ public sealed class FolderTests
         }
     }
 
-    // Finds the types of other topics that a folder names, or whose extension methods it calls. Nested types belong to their outer type.
+    // Finds the types of other folders that a folder names, or whose extension methods it calls. Nested types belong to their outer type.
     private static IEnumerable<(string From, string To, string Type)> FindUses(
-        string package, IEnumerable<(string Path, string Text)> files, string[] baseFolders)
+        string package, IEnumerable<(string Path, string Text)> files, Layout layout)
     {
         SyntaxTree[] trees = [.. files.Select(f => CSharpSyntaxTree.ParseText(f.Text, path: f.Path))];
         var compilation = CSharpCompilation.Create(
             package,
             trees.Append(CSharpSyntaxTree.ParseText(ImplicitUsings)),
-            ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-                .Where(path => Path.GetFileNameWithoutExtension(path) != package)
-                .Select(path => MetadataReference.CreateFromFile(path)));
-        bool IsTopic(string folder) => folder != Root && !baseFolders.Contains(folder);
+            Assemblies.Where(assembly => Path.GetFileNameWithoutExtension(assembly.FilePath) != package));
+        Dictionary<SyntaxTree, SemanticModel> models = trees.Where(t => FolderOf(t) != Root).ToDictionary(t => t, t => compilation.GetSemanticModel(t));
 
-        // It is slow to resolve a name. So only the names that another topic declares are resolved.
-        ILookup<string, string> declaringTopics = (
-            from tree in trees
-            where IsTopic(FolderOf(tree))
-            from node in tree.GetRoot().DescendantNodes()
+        // It is slow to resolve a name. So only the names that another folder declares are resolved, and only until its types are found.
+        ILookup<string, string> declaringFolders = (
+            from tree in models.Keys
+            from node in tree.GetRoot().DescendantNodes(node => node is not MethodDeclarationSyntax)
             let name = DeclaredName(node)
             where name is not null
             select (Name: name, Folder: FolderOf(tree))).ToLookup(d => d.Name, d => d.Folder);
 
-        return from tree in trees
+        return from tree in models.Keys
             let folder = FolderOf(tree)
-            where folder != Root
-            let model = compilation.GetSemanticModel(tree)
             from name in tree.GetRoot().DescendantNodes().OfType<SimpleNameSyntax>()
-            where declaringTopics[name.Identifier.Text].Any(topic => topic != folder)
-            let info = model.GetSymbolInfo(name)
-            let type = NamedType(info.Symbol ?? info.CandidateSymbols.FirstOrDefault())
-            where type is { ContainingType: null }
-            from declaration in type.DeclaringSyntaxReferences
-            let owner = FolderOf(declaration.SyntaxTree)
-            where owner != folder && IsTopic(owner)
-            select (folder, owner, type.Name);
+            from owner in declaringFolders[name.Identifier.Text].Distinct()
+            where !layout.IsAlwaysAllowed(folder, owner)
+            group name by (From: folder, To: owner, name.Identifier.Text) into names
+            let declarations = declaringFolders[names.Key.Text].Count(folder => folder == names.Key.To)
+            from type in names.Select(name => FindType(models[name.SyntaxTree], name, names.Key.To)).OfType<string>().Distinct().Take(declarations)
+            select (names.Key.From, names.Key.To, type);
+    }
+
+    // Gets the type that a name means, if a folder declares it. A partial type belongs to the root if one of its parts is there.
+    private static string? FindType(SemanticModel model, SimpleNameSyntax name, string folder)
+    {
+        SymbolInfo info = model.GetSymbolInfo(name);
+        if (NamedType(info.Symbol ?? info.CandidateSymbols.FirstOrDefault()) is not { ContainingType: null } type)
+        {
+            return null;
+        }
+
+        string[] folders = [.. type.DeclaringSyntaxReferences.Select(part => FolderOf(part.SyntaxTree))];
+        return folders.Contains(folder) && !folders.Contains(Root) ? type.Name : null;
     }
 
     private static string? DeclaredName(SyntaxNode node) => node switch
@@ -137,4 +201,13 @@ public sealed class FolderTests
         symbol is IMethodSymbol { IsExtensionMethod: true } method ? method.ContainingType : symbol as INamedTypeSymbol;
 
     private static string FolderOf(SyntaxTree tree) => tree.FilePath.Split('/', '\\') is [var first, _, ..] ? first : Root;
+
+    /// <summary>The folders of a package that are not topics.</summary>
+    /// <param name="Shared">All folders can use them.</param>
+    /// <param name="Connecting">They can use all types of the topics. No other folder uses them.</param>
+    private sealed record Layout(string[] Shared, string[] Connecting)
+    {
+        public bool IsAlwaysAllowed(string from, string to) =>
+            from == to || (!Connecting.Contains(to) && (Connecting.Contains(from) || (Shared.Contains(to) && !Shared.Contains(from))));
+    }
 }

@@ -52,7 +52,7 @@ public sealed class EventOperations
         {
             if (change.Value is Node node)
             {
-                nodes[node.Id] = NetworkSnapshot.NameOf(node);
+                nodes[node.Id] = NameText.Of(node);
             }
             else if (change.Value is Service service)
             {

@@ -22,7 +22,7 @@ internal sealed class NodeExplainer
 
     public NodeExplainer(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks, DateTimeOffset now)
     {
-        _nodes = [.. nodes.OrderBy(NetworkSnapshot.NameOf, StringComparer.Ordinal).ThenBy(static n => n.Id, StringComparer.Ordinal)];
+        _nodes = [.. nodes.OrderBy(NameText.Of, StringComparer.Ordinal).ThenBy(static n => n.Id, StringComparer.Ordinal)];
         IReadOnlyDictionary<string, string> replaced = NodeHostnames.FindReplaced(_nodes);
         Nodes = [.. _nodes.Where(n => !replaced.ContainsKey(n.Id))];
         var set = new NodeSet(new PlacementOptions
@@ -47,7 +47,7 @@ internal sealed class NodeExplainer
 
     /// <summary>Gets the name of a node.</summary>
     /// <returns>The name. The id if the node does not exist.</returns>
-    public string NameOf(string id) => Find(id) is { } node ? NetworkSnapshot.NameOf(node) : id;
+    public string NameOf(string id) => Find(id) is { } node ? NameText.Of(node) : id;
 
     /// <summary>Finds a node.</summary>
     /// <returns>The node. Null if it does not exist.</returns>
@@ -98,7 +98,7 @@ internal sealed class NodeExplainer
             text += "; " + DescribeConstraints(task, node);
         }
 
-        return new NodeObstacle(node.Id, NetworkSnapshot.NameOf(node), cause.Reason, text)
+        return new NodeObstacle(node.Id, NameText.Of(node), cause.Reason, text)
         {
             IsOnlyAway = cause.Reason == PlacementReason.NodeNotReady && meetsConstraints,
         };

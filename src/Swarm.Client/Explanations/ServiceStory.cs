@@ -119,9 +119,9 @@ public sealed record ServiceStory(
                where used.Contains(node.Id) && node.Status?.State == NodeStatus.Types.State.Ready
                let problem = node.GetProblem()
                where problem.Length > 0
-               orderby NetworkSnapshot.NameOf(node)
-               group NetworkSnapshot.NameOf(node) by problem into names
-               select $"on {NetworkDiagnosis.List([.. names])}, {names.Key.TrimEnd('.')}",
+               orderby NameText.Of(node)
+               group NameText.Of(node) by problem into names
+               select $"on {NameText.List([.. names])}, {names.Key.TrimEnd('.')}",
         ];
     }
 

@@ -7,6 +7,7 @@ using Swarm.Core;
 using static Swarm.Client.ApiCalls;
 using ApiTask = Swarm.Api.Objects.Task;
 using Filters = Swarm.Api.ListServicesRequest.Types.Filters;
+using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
@@ -15,11 +16,11 @@ namespace Swarm.Client;
 /// </summary>
 public sealed class ServiceOperations : ObjectOperations<Service, Filters>
 {
-    private readonly TaskOperations _tasks;
+    private readonly ObjectOperations<ApiTask, TaskFilters> _tasks;
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
 
-    internal ServiceOperations(ApiCalls calls, TaskOperations tasks, TimeProvider time)
+    internal ServiceOperations(ApiCalls calls, ObjectOperations<ApiTask, TaskFilters> tasks, TimeProvider time)
         : base(calls, ObjectKind.Service)
     {
         _tasks = tasks;

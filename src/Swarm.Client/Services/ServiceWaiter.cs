@@ -2,6 +2,7 @@
 using System.Globalization;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
+using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
@@ -9,7 +10,7 @@ namespace Swarm.Client;
 /// <param name="services">Reads the progress of services.</param>
 /// <param name="tasks">Reads tasks.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ServiceWaiter(ServiceOperations services, TaskOperations tasks, TimeProvider time)
+internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations<ApiTask, TaskFilters> tasks, TimeProvider time)
 {
     // An explanation needs all tasks and nodes of the cluster. So it follows only after some time without a change, and then less and less often.
     private static readonly TimeSpan _firstExplanation = TimeSpan.FromSeconds(10);

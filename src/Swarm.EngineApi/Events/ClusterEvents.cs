@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Systems;
 using Swarm.Manager;
 using Swarm.Store;
 

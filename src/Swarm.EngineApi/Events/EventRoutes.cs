@@ -3,7 +3,6 @@ using Microsoft.AspNetCore.Http;
 using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Systems;
 
 namespace Swarm.EngineApi.Events;
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Swarm.Dashboard.Http;
-using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Http;
 
@@ -97,4 +97,11 @@ internal static class EngineEndpoint
         http.Request.Method,
         http.Request.Path.Value ?? "",
         error);
+}
+
+/// <summary>The body of an error response.</summary>
+internal sealed record DockerError
+{
+    [JsonPropertyName("message")]
+    public string Message { get; set; } = "";
 }

@@ -5,17 +5,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Images;
-using Swarm.EngineApi.Networks;
-using Swarm.EngineApi.Nodes;
-using Swarm.EngineApi.Objects;
-using Swarm.EngineApi.Secrets;
-using Swarm.EngineApi.Services;
-using Swarm.EngineApi.Systems;
-using Swarm.EngineApi.Tasks;
-using Swarm.EngineApi.Volumes;
 
 namespace Swarm.EngineApi.Json;
 
@@ -117,37 +107,6 @@ internal static class EngineJson
         }
     }
 }
-
-/// <summary>The bodies of all requests and responses. Their parts need no line here.</summary>
-[JsonSourceGenerationOptions(GenerationMode = JsonSourceGenerationMode.Metadata)]
-[JsonSerializable(typeof(string))]
-[JsonSerializable(typeof(List<JsonElement>))]
-[JsonSerializable(typeof(DockerError))]
-[JsonSerializable(typeof(DockerCreated))]
-[JsonSerializable(typeof(DockerSwarmInfo))]
-[JsonSerializable(typeof(DockerInitRequest))]
-[JsonSerializable(typeof(DockerJoinRequest))]
-[JsonSerializable(typeof(DockerUnlockKey))]
-[JsonSerializable(typeof(List<DockerNode>))]
-[JsonSerializable(typeof(List<DockerService>))]
-[JsonSerializable(typeof(DockerServiceCreated))]
-[JsonSerializable(typeof(DockerServiceUpdated))]
-[JsonSerializable(typeof(List<DockerTask>))]
-[JsonSerializable(typeof(List<DockerData<DockerSecretSpec>>))]
-[JsonSerializable(typeof(List<DockerData<DockerConfigSpec>>))]
-[JsonSerializable(typeof(DockerNetworkResource))]
-[JsonSerializable(typeof(DockerNetworkRequest))]
-[JsonSerializable(typeof(DockerNetworkCreated))]
-[JsonSerializable(typeof(DockerNetworksPruned))]
-[JsonSerializable(typeof(DockerVolume))]
-[JsonSerializable(typeof(DockerVolumeList))]
-[JsonSerializable(typeof(DockerVolumeRequest))]
-[JsonSerializable(typeof(DockerVolumeUpdate))]
-[JsonSerializable(typeof(DockerDistribution))]
-[JsonSerializable(typeof(DockerVersion))]
-[JsonSerializable(typeof(DockerDiskUsage))]
-[JsonSerializable(typeof(DockerEvent))]
-internal sealed partial class DockerJson : JsonSerializerContext;
 
 /// <summary>Writes labels and options in the order of their names, as Go does. Reads null values as empty texts.</summary>
 internal sealed class GoMapConverter : JsonConverter<Dictionary<string, string>>
@@ -276,7 +235,7 @@ internal static class GoJsonErrors
     {
         var reader = new Utf8JsonReader(text);
         JsonElement value = JsonElement.ParseValue(ref reader);
-        (Type type, string field) = (message.Type, GetName(message.Type));
+        (Type type, string field) = (message.Type, GoTypeNames.Get(message.Type));
         foreach (string name in path.Split('.').Skip(1))
         {
             JsonPropertyInfo? property = EngineJson.Options.GetTypeInfo(type).Properties.FirstOrDefault(
@@ -294,15 +253,6 @@ internal static class GoJsonErrors
             ? $"json: cannot unmarshal {kind} into Go struct field {field} of type {goType}"
             : null;
     }
-
-    private static string GetName(Type message) => message.Name switch
-    {
-        nameof(DockerSwarmSpec) => "Spec",
-        nameof(DockerUnlockKey) => "UnlockRequest",
-        nameof(DockerNetworkRequest) => "CreateRequest",
-        nameof(DockerVolumeRequest) => "CreateOptions",
-        var name => name.Replace("Docker", "", StringComparison.Ordinal),
-    };
 
     // A number is shown only if the field is a number, too: then it is out of range, or has a fraction.
     private static string? DescribeKind(JsonElement value, Type type) => value.ValueKind switch

@@ -2,6 +2,7 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Swarm.EngineApi.Json;
+using Swarm.EngineApi.Objects;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -51,12 +52,6 @@ internal sealed record DockerNetworkResource
     /// <summary>Gets or sets the services in the network, by name.</summary>
     [OmitEmpty]
     public SortedDictionary<string, DockerNetworkService>? Services { get; set; }
-}
-
-/// <summary>The network whose settings another network uses.</summary>
-internal sealed record DockerNetworkSource
-{
-    public string Network { get; set; } = "";
 }
 
 /// <summary>The address ranges of a network.</summary>

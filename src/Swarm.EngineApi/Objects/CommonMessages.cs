@@ -4,13 +4,6 @@ using Swarm.EngineApi.Json;
 
 namespace Swarm.EngineApi.Objects;
 
-/// <summary>The body of an error response.</summary>
-internal sealed record DockerError
-{
-    [JsonPropertyName("message")]
-    public string Message { get; set; } = "";
-}
-
 /// <summary>The response after an object was created.</summary>
 internal sealed record DockerCreated
 {
@@ -63,4 +56,10 @@ internal sealed record DockerTlsInfo
 
     /// <summary>Gets or sets the public key of the issuer in DER format.</summary>
     public byte[]? CertIssuerPublicKey { get; set; }
+}
+
+/// <summary>The network whose settings another network uses.</summary>
+internal sealed record DockerNetworkSource
+{
+    public string Network { get; set; } = "";
 }

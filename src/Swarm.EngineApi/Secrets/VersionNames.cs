@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
-using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 using Swarm.Store;
 

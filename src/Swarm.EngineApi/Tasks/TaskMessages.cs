@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Serialization;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Services.Specs;
 
@@ -77,13 +76,6 @@ internal sealed record DockerContainerStatus
     public int Pid { get; set; }
 
     public int ExitCode { get; set; }
-}
-
-/// <summary>The ports of a task on its node.</summary>
-internal sealed record DockerPortStatus
-{
-    [OmitEmpty]
-    public List<DockerPortConfig>? Ports { get; set; }
 }
 
 /// <summary>The cluster volume that was selected for a mount of a task.</summary>

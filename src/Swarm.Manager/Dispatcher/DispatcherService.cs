@@ -243,3 +243,21 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }
     }
 }
+
+/// <summary>Numbers about the nodes of a cluster, from the view of one manager. Only the leader has sessions with nodes.</summary>
+/// <param name="ConnectedNodes">The number of nodes with an open session now.</param>
+/// <param name="LostNodes">
+/// How often a node became DOWN since the start of this manager, because its heartbeats were missing. An announced shutdown does not count.
+/// </param>
+internal readonly record struct DispatcherStatistics(int ConnectedNodes, long LostNodes);
+
+/// <summary>The gRPC service with which nodes announce their shutdown or restart to the dispatcher. Thread-safe.</summary>
+/// <param name="dispatcher">The dispatcher, which knows the sessions of the nodes.</param>
+internal sealed class NodeShutdownService(DispatcherService dispatcher) : Departure.DepartureBase
+{
+    public override Task<AnnounceResponse> Announce(AnnounceRequest request, ServerCallContext context) =>
+        dispatcher.AnnounceAsync(request, restarts: false, context);
+
+    public override Task<AnnounceResponse> AnnounceRestart(AnnounceRequest request, ServerCallContext context) =>
+        dispatcher.AnnounceAsync(request, restarts: true, context);
+}

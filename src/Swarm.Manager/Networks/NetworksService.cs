@@ -133,3 +133,8 @@ internal static class NetworkMethods
             },
             context => parser.ParseFrom(context.PayloadAsReadOnlySequence()));
 }
+
+/// <summary>Numbers about the streams on which a manager sends nodes the content of their networks. Only the leader has streams.</summary>
+/// <param name="FollowingNodes">The number of nodes with an open stream now.</param>
+/// <param name="ChangesSent">The number of changes that were sent to nodes since the start of this manager.</param>
+internal readonly record struct NetworkStreamStatistics(int FollowingNodes, long ChangesSent);

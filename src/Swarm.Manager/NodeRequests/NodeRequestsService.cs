@@ -119,3 +119,35 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         Message = "{Caller} starts {Program} in task {TaskId}")]
     private static partial void LogExec(ILogger logger, string caller, string program, string taskId);
 }
+
+/// <summary>The gRPC service that starts programs in running tasks on any node. Thread-safe.</summary>
+/// <param name="requests">Connects the clients with the nodes.</param>
+internal sealed class ExecService(NodeRequestsService requests) : Exec.ExecBase
+{
+    public override Task Start(
+        IAsyncStreamReader<ExecRequest> requestStream, IServerStreamWriter<ExecResponse> responseStream, ServerCallContext context) =>
+        requests.ExecAsync(requestStream, responseStream, context);
+}
+
+/// <summary>The gRPC service that loads, lists and removes the images of nodes. Thread-safe.</summary>
+/// <param name="requests">Connects the clients with the nodes.</param>
+internal sealed class ImagesService(NodeRequestsService requests) : Images.ImagesBase
+{
+    public override Task Load(
+        IAsyncStreamReader<LoadImagesRequest> requestStream, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.LoadImagesAsync(requestStream, responseStream, context);
+
+    public override Task List(ListImagesRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.ListImagesAsync(request, responseStream, context.CancellationToken);
+
+    public override Task Remove(RemoveImageRequest request, IServerStreamWriter<NodeImagesResult> responseStream, ServerCallContext context) =>
+        requests.RemoveImageAsync(request, responseStream, context);
+}
+
+/// <summary>The gRPC service that returns how much processor time and memory tasks use. Thread-safe.</summary>
+/// <param name="requests">Receives the measurements from the nodes.</param>
+internal sealed class UsageService(NodeRequestsService requests) : Usage.UsageBase
+{
+    public override Task Read(ReadUsageRequest request, IServerStreamWriter<UsageReport> responseStream, ServerCallContext context) =>
+        requests.ReadUsageAsync(request, responseStream, context.CancellationToken);
+}

@@ -31,3 +31,22 @@ internal readonly record struct TaskOutcome(TaskOperation Operation, TaskOutcome
         _ => new(operation, TaskOutcomeKind.Failed, error.Message),
     };
 }
+
+/// <summary>The kinds of results of an operation.</summary>
+internal enum TaskOutcomeKind
+{
+    /// <summary>The operation succeeded, or was already done before.</summary>
+    Succeeded,
+
+    /// <summary>The work ended with an exit code other than 0.</summary>
+    Exited,
+
+    /// <summary>The operation failed permanently.</summary>
+    Failed,
+
+    /// <summary>The operation failed temporarily.</summary>
+    Temporary,
+
+    /// <summary>The operation was cancelled, for example after a change of the desired state.</summary>
+    Cancelled,
+}

@@ -250,3 +250,18 @@ internal sealed class TimerSet
 /// <summary>A controller threw an unexpected exception. Its derived data can be wrong, so the leadership term ends.</summary>
 internal sealed class ControllerFailedException(string controller, Exception cause)
     : Exception($"controller {controller} failed: {cause.Message}", cause);
+
+/// <summary>
+/// Observes the controllers for metrics. The state machine calls these methods, but its decisions never depend on them.
+/// </summary>
+internal interface IControllerObserver
+{
+    /// <summary>A controller starts to run.</summary>
+    void Started();
+
+    /// <summary>The controller has ended its run.</summary>
+    void Ended(string controller);
+
+    /// <summary>A controller counted an event. See <see cref="IControllerContext.CountEvent"/>.</summary>
+    void Counted(string controller, string name);
+}

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
-using Swarm.EngineApi.Systems;
 
 namespace Swarm.EngineApi.Tests.Events;
 

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Systems;
 using Swarm.Store;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 

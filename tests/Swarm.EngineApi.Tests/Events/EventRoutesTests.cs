@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.EngineApi.Events;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Forwarding;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Runtime.Docker.Tests.Engine;

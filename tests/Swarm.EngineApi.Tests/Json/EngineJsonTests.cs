@@ -6,7 +6,7 @@ using CsCheck;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
-using Swarm.EngineApi.Services;
+using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Tests.Json;
 

@@ -168,7 +168,7 @@ internal static class NetworkCheckPlan
             where published > 0 && address is not null
             select new PublishedPortTarget(
                 node.Id,
-                NetworkSnapshot.NameOf(node),
+                NameText.Of(node),
                 new IPEndPoint(address!, (int)published),
                 service,
                 port,

@@ -79,7 +79,7 @@ internal static class NetworkCheckRounds
 internal sealed record NodeCheckResults(Node Node, string Error, IReadOnlyList<NetworkCheckResult> Results)
 {
     /// <summary>Gets the name of the node that people use.</summary>
-    public string Name => NetworkSnapshot.NameOf(Node);
+    public string Name => NameText.Of(Node);
 
     /// <summary>
     /// Gets whether the task of the check could not start, because the managers miss something for it. Then nobody can correct this on the

@@ -9,7 +9,6 @@ namespace Swarm.Client;
 /// <summary>Finds the problems in the results of all checks, and who can solve them. A pure function.</summary>
 internal static class NetworkDiagnosis
 {
-    private const int MaxListed = 5;
     private const string Operator = "an operator of the cluster";
 
     /// <summary>Creates the report.</summary>
@@ -51,11 +50,6 @@ internal static class NetworkDiagnosis
         int Count(NetworkCheckKind kind) => nodes.SelectMany(n => n.Of(kind)).Select(static r => r.Check.Target).Distinct().Count();
     }
 
-    /// <summary>Joins names for a sentence. Shows only the first ones.</summary>
-    internal static string List(IReadOnlyCollection<string> names) => names.Count <= MaxListed
-        ? string.Join(", ", names)
-        : $"{string.Join(", ", names.Take(MaxListed))} and {names.Count - MaxListed} more";
-
     /// <summary>Gets the person who is responsible for a node.</summary>
     internal static string AdministratorOf(string node) => $"the administrator of {node}";
 
@@ -88,7 +82,7 @@ internal static class NetworkDiagnosis
         where node.IsWaiting
         group node.Name by node.Error into names
         select new NetworkProblem(
-            $"{List([.. names])} cannot check networks: {names.Key}", Operator, "free or add what is missing, and check again");
+            $"{NameText.List([.. names])} cannot check networks: {names.Key}", Operator, "free or add what is missing, and check again");
 
     private static IEnumerable<NetworkProblem> FindFailures(IReadOnlyList<NodeCheckResults> nodes) =>
         from node in nodes
@@ -130,7 +124,7 @@ internal static class NetworkDiagnosis
             if (unknown.Length > 0)
             {
                 yield return new NetworkProblem(
-                    $"tasks on {node.Name} do not find these names: {List(unknown)}", AdministratorOf(node.Name), advice);
+                    $"tasks on {node.Name} do not find these names: {NameText.List(unknown)}", AdministratorOf(node.Name), advice);
             }
 
             string[] wrong = [.. results
@@ -138,7 +132,7 @@ internal static class NetworkDiagnosis
                 .Select(r => $"{r.Check.Target} at {r.Value} instead of {string.Join(',', expected[r.Check.Target].Order())}")];
             if (wrong.Length > 0)
             {
-                yield return new NetworkProblem($"tasks on {node.Name} find {List(wrong)}", AdministratorOf(node.Name), advice);
+                yield return new NetworkProblem($"tasks on {node.Name} find {NameText.List(wrong)}", AdministratorOf(node.Name), advice);
             }
         }
     }
@@ -175,8 +169,8 @@ internal static class NetworkDiagnosis
                     else if (from.Length > 0 && !isPathBroken)
                     {
                         yield return new NetworkProblem(
-                            $"tasks on {List(from)} cannot connect to {name} on port {endPoint.Port}, but tasks on other nodes can",
-                            AdministratorOf(List(from)),
+                            $"tasks on {NameText.List(from)} cannot connect to {name} on port {endPoint.Port}, but tasks on other nodes can",
+                            AdministratorOf(NameText.List(from)),
                             "restart the program of the node there. Running tasks continue");
                     }
                 }
@@ -207,31 +201,31 @@ internal static class NetworkDiagnosis
 
         ILookup<bool, Node> blind = state.ReadyNodes.Where(static n => !NetworkSnapshot.CanCheck(n))
             .ToLookup(static n => n.HasNetworkDriver(NetworkObjects.Overlay));
-        notes.AddRange(blind[false].GroupBy(static n => GetMissingPart(n), static n => NetworkSnapshot.NameOf(n)).Select(static names =>
-            $"{List([.. names])} cannot check networks: {names.Key}. Published ports do not work there"));
+        notes.AddRange(blind[false].GroupBy(static n => GetMissingPart(n), static n => NameText.Of(n)).Select(static names =>
+            $"{NameText.List([.. names])} cannot check networks: {names.Key}. Published ports do not work there"));
         if (blind[true].Any())
         {
-            string[] engines = [.. blind[true].Select(NetworkSnapshot.NameOf)];
-            notes.Add($"{List(engines)} cannot check networks (Docker Engines). Only published ports were checked there");
+            string[] engines = [.. blind[true].Select(NameText.Of)];
+            notes.Add($"{NameText.List(engines)} cannot check networks (Docker Engines). Only published ports were checked there");
         }
 
         string[] ofEngines = [.. state.NetworksOfEngines.Select(static n => n.Spec?.Annotations?.Name ?? n.Id)];
         if (ofEngines.Length > 0)
         {
-            notes.Add($"these networks were not checked, because their tasks run on Docker Engines: {List(ofEngines)}");
+            notes.Add($"these networks were not checked, because their tasks run on Docker Engines: {NameText.List(ofEngines)}");
         }
 
         string[] others = [.. state.UsedNetworks.ExceptBy(networks.Select(static n => n.Id), static n => n.Id)
             .Select(static n => n.Spec?.Annotations?.Name ?? n.Id).Except(ofEngines)];
         if (others.Length > 0)
         {
-            notes.Add($"these networks were not checked: {List(others)}. Select them with --network");
+            notes.Add($"these networks were not checked: {NameText.List(others)}. Select them with --network");
         }
 
         string[] ports = [.. NetworkCheckPlan.GetUncheckedPorts(state)];
         if (ports.Length > 0)
         {
-            notes.Add($"these published ports were not checked, because only TCP has connections: {List(ports)}");
+            notes.Add($"these published ports were not checked, because only TCP has connections: {NameText.List(ports)}");
         }
 
         int addresses = state.GetAddresses(NetworkCheckPlan.IdsOf(state, networks)).Count;

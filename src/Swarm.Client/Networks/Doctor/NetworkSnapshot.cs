@@ -28,7 +28,7 @@ internal sealed record NetworkSnapshot(
 {
     /// <summary>Gets the nodes that work, ordered by name.</summary>
     public IEnumerable<Node> ReadyNodes =>
-        Nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Ready).OrderBy(NameOf, StringComparer.Ordinal);
+        Nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Ready).OrderBy(NameText.Of, StringComparer.Ordinal);
 
     /// <summary>Gets the nodes that can check their networks.</summary>
     public IEnumerable<Node> CheckingNodes => ReadyNodes.Where(static n =>
@@ -56,10 +56,6 @@ internal sealed record NetworkSnapshot(
     /// <summary>Gets whether a node can join networks, and has the executor that checks them.</summary>
     public static bool CanCheck(Node node) => node.HasNetworkDriver(NetworkObjects.Overlay)
         && node.Description.Engine.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.NetworkCheck });
-
-    /// <summary>Gets the name of a node that people use.</summary>
-    public static string NameOf(Node node) =>
-        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name : node.Description?.Hostname is { Length: > 0 } host ? host : node.Id;
 
     /// <summary>
     /// Gets whether two nodes share networks. Docker Engines in swarm mode share them only with each other and with nodes that take part in

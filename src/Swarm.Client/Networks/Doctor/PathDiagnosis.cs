@@ -61,7 +61,7 @@ internal static class PathDiagnosis
     private static IEnumerable<NetworkProblem> FindBrokenNodes(Sent[] all, HashSet<(string From, string To)> lost) =>
         from node in all.Select(static s => s.From).DistinctBy(static n => n.Id)
         where lost.Contains((node.Id, node.Id))
-        let name = NetworkSnapshot.NameOf(node)
+        let name = NameText.Of(node)
         select new NetworkProblem(
             $"the tasks on {name} do not even respond to other tasks on {name}",
             NetworkDiagnosis.AdministratorOf(name),
@@ -78,8 +78,8 @@ internal static class PathDiagnosis
                 continue;
             }
 
-            string first = NetworkSnapshot.NameOf(isThereLost ? one : other);
-            string second = NetworkSnapshot.NameOf(isThereLost ? other : one);
+            string first = NameText.Of(isThereLost ? one : other);
+            string second = NameText.Of(isThereLost ? other : one);
             yield return new NetworkProblem(
                 isThereLost && isBackLost
                     ? $"tasks on {first} and {second} do not reach each other{suffix}"
@@ -104,11 +104,11 @@ internal static class PathDiagnosis
 
             ApiTask receiver = missing[0].Task!;
             string task = receiver.Spec?.Attachment is null ? $"task {TaskNaming.Name(receiver)}" : AttachedContainer.Describe(receiver);
-            string node = NetworkSnapshot.NameOf(missing[0].To);
-            string[] from = [.. missing.Select(static s => NetworkSnapshot.NameOf(s.From)).Distinct().Order(StringComparer.Ordinal)];
+            string node = NameText.Of(missing[0].To);
+            string[] from = [.. missing.Select(static s => NameText.Of(s.From)).Distinct().Order(StringComparer.Ordinal)];
             yield return missing.Length == sent.Count() ? DescribeBroken(receiver, task, node) : new NetworkProblem(
-                $"tasks on {NetworkDiagnosis.List(from)} do not reach the {task} on {node}, but reach other tasks there",
-                NetworkDiagnosis.AdministratorOf(NetworkDiagnosis.List(from)),
+                $"tasks on {NameText.List(from)} do not reach the {task} on {node}, but reach other tasks there",
+                NetworkDiagnosis.AdministratorOf(NameText.List(from)),
                 "restart the program of the node there. Running tasks continue");
         }
     }
@@ -130,8 +130,8 @@ internal static class PathDiagnosis
         from pair in Pairs(all)
         let sizes = all.Where(s => s.IsLimited && s.IsBetween(pair.One, pair.Other)).Select(static s => s.LargestPacket).ToArray()
         where sizes.Length > 0
-        let one = NetworkSnapshot.NameOf(pair.One)
-        let other = NetworkSnapshot.NameOf(pair.Other)
+        let one = NameText.Of(pair.One)
+        let other = NameText.Of(pair.Other)
         let size = sizes.Min()
         select new NetworkProblem(
             $"packets of more than {size} bytes are lost between tasks on {one} and {other}, so large responses never arrive",
@@ -142,12 +142,12 @@ internal static class PathDiagnosis
     // Each pair of different nodes once, ordered by name.
     private static IEnumerable<(Node One, Node Other)> Pairs(Sent[] all) => all
         .Where(static s => s.From.Id != s.To.Id)
-        .Select(static s => string.CompareOrdinal(NetworkSnapshot.NameOf(s.From), NetworkSnapshot.NameOf(s.To)) <= 0
+        .Select(static s => string.CompareOrdinal(NameText.Of(s.From), NameText.Of(s.To)) <= 0
             ? (One: s.From, Other: s.To)
             : (One: s.To, Other: s.From))
         .DistinctBy(static p => (p.One.Id, p.Other.Id))
-        .OrderBy(static p => NetworkSnapshot.NameOf(p.One), StringComparer.Ordinal)
-        .ThenBy(static p => NetworkSnapshot.NameOf(p.Other), StringComparer.Ordinal);
+        .OrderBy(static p => NameText.Of(p.One), StringComparer.Ordinal)
+        .ThenBy(static p => NameText.Of(p.Other), StringComparer.Ordinal);
 
     /// <summary>The packets from one node to one address.</summary>
     private sealed record Sent(Node From, Node To, ApiTask? Task, NetworkCheckResult Result, bool IsEncrypted)

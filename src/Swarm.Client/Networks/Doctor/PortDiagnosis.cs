@@ -41,8 +41,8 @@ internal static class PortDiagnosis
             if (open.Length > 0)
             {
                 yield return new NetworkProblem(
-                    $"{what} responds on {NetworkDiagnosis.List(open)}, but not to this machine",
-                    $"the administrator of the firewalls between this machine and {NetworkDiagnosis.List(open)}",
+                    $"{what} responds on {NameText.List(open)}, but not to this machine",
+                    $"the administrator of the firewalls between this machine and {NameText.List(open)}",
                     $"allow TCP port {Number(target)}");
             }
 
@@ -57,8 +57,8 @@ internal static class PortDiagnosis
             else if (silent.Length > 0)
             {
                 yield return new NetworkProblem(
-                    $"{what} does not respond on {NetworkDiagnosis.List(silent)}: {closed[^1].Error}",
-                    NetworkDiagnosis.AdministratorOf(NetworkDiagnosis.List(silent)),
+                    $"{what} does not respond on {NameText.List(silent)}: {closed[^1].Error}",
+                    NetworkDiagnosis.AdministratorOf(NameText.List(silent)),
                     $"check that no other program there uses the port: 'ss -ltnp sport = {Number(target)}'. Also check its firewall");
             }
         }

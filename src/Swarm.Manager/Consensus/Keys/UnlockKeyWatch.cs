@@ -133,3 +133,9 @@ internal static partial class KeysLog
         Message = "The unlock key of the cluster could not be written to {File}: {Reason}. The next change of the cluster tries again")]
     public static partial void UnlockKeyNotApplied(ILogger logger, string file, string reason, Exception cause);
 }
+
+/// <summary>The effect of <see cref="UnlockKeyWatch"/> on the keys of a manager.</summary>
+/// <param name="WasLocked">True if the manager was locked before the change.</param>
+/// <param name="IsLocked">True if the manager is locked now. If it was not locked before, its private keys were stored without encryption.
+/// Then the manager should get a new certificate.</param>
+internal readonly record struct UnlockKeyChange(bool WasLocked, bool IsLocked);

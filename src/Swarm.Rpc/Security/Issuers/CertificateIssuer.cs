@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Objects;
 
 namespace Swarm.Security;
 
@@ -99,4 +101,48 @@ public abstract class CertificateIssuer
     /// <summary>Creates the secret of a join token.</summary>
     /// <returns><see cref="JoinToken.SecretBytes"/> random bytes.</returns>
     internal abstract byte[] CreateTokenSecret();
+}
+
+/// <summary>The subject and the validity of a certificate, for any role.</summary>
+/// <param name="Subject">The subject.</param>
+/// <param name="NotBefore">The start of the validity.</param>
+/// <param name="NotAfter">The end of the validity.</param>
+internal sealed record CertificateInfo(CertificateSubject Subject, DateTimeOffset NotBefore, DateTimeOffset NotAfter);
+
+/// <summary>The content of a node certificate. It contains no secrets.</summary>
+/// <param name="NodeId">The id of the node, from the common name.</param>
+/// <param name="Role">The role of the node, from the organizational unit.</param>
+/// <param name="Organization">The id of the cluster.</param>
+/// <param name="NotBefore">The start of the validity.</param>
+/// <param name="NotAfter">The end of the validity.</param>
+/// <param name="IssuerSubject">The subject of the issuer, in DER.</param>
+/// <param name="IssuerPublicKey">
+/// The public key of the issuer, as SubjectPublicKeyInfo in DER. Empty if the issuer is neither one of the given roots nor one of the
+/// certificates that follow the node certificate.
+/// </param>
+internal sealed record NodeCertificateInfo(
+    string NodeId,
+    NodeRole Role,
+    string Organization,
+    DateTimeOffset NotBefore,
+    DateTimeOffset NotAfter,
+    ByteString IssuerSubject,
+    ByteString IssuerPublicKey);
+
+/// <summary>The content of a certificate that can sign other certificates. It contains no secrets.</summary>
+/// <param name="Subject">The subject, in DER.</param>
+/// <param name="PublicKey">The public key, as SubjectPublicKeyInfo in DER.</param>
+/// <param name="NotAfter">The end of the validity.</param>
+internal sealed record CertificateAuthorityInfo(ByteString Subject, ByteString PublicKey, DateTimeOffset NotAfter)
+{
+    /// <summary>
+    /// Checks whether a node reported that this authority issued its certificate. Nodes report this each time they open a session.
+    /// </summary>
+    /// <param name="node">The node, from the cluster state.</param>
+    /// <returns>True if the node uses a certificate of this authority. False if not, or if the node has reported nothing.</returns>
+    public bool IsIssuerOf(Node node)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        return node.Description?.TlsInfo is { } tls && tls.CertIssuerSubject.Equals(Subject) && tls.CertIssuerPublicKey.Equals(PublicKey);
+    }
 }

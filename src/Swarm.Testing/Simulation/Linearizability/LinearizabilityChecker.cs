@@ -68,3 +68,52 @@ internal static class LinearizabilityChecker
         return gaveUp is null ? new LinearizabilityResult(LinearizabilityVerdict.Linearizable, explored, "") : gaveUp with { StatesExplored = explored };
     }
 }
+
+/// <summary>Limits for a check.</summary>
+internal sealed class LinearizabilityOptions
+{
+    /// <summary>
+    /// Gets or sets the maximum number of stored states for all keys together: 2,000,000 by default, at least 1. Then the checker gives up.
+    /// </summary>
+    public long MaxStates { get; set; } = 2_000_000;
+
+    /// <summary>
+    /// Gets or sets the maximum time, as measured by <see cref="Time"/>: 30 s by default, more than zero. Then the checker gives up.
+    /// </summary>
+    public TimeSpan Budget { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Gets or sets the clock for <see cref="Budget"/>. Null by default: then only <see cref="MaxStates"/> limits the check.
+    /// </summary>
+    public TimeProvider? Time { get; set; }
+
+    /// <summary>Checks the options.</summary>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
+    internal void Validate()
+    {
+        if (MaxStates < 1 || Budget <= TimeSpan.Zero)
+        {
+            throw new ArgumentException("MaxStates and Budget of a linearizability check must be more than zero.");
+        }
+    }
+}
+
+/// <summary>The result of the <see cref="LinearizabilityChecker"/>.</summary>
+/// <param name="Verdict">The verdict.</param>
+/// <param name="StatesExplored">The number of visited states, for all keys together.</param>
+/// <param name="Report">Empty if the history is linearizable. Otherwise the key, the longest possible order, and the operations that do not
+/// fit into it.</param>
+internal sealed record LinearizabilityResult(LinearizabilityVerdict Verdict, long StatesExplored, string Report);
+
+/// <summary>The verdict of the checker. Only <see cref="Linearizable"/> is a success.</summary>
+internal enum LinearizabilityVerdict
+{
+    /// <summary>There was no result within the limits. This is not a success.</summary>
+    GaveUp,
+
+    /// <summary>There is an order that explains all responses.</summary>
+    Linearizable,
+
+    /// <summary>No order explains all responses.</summary>
+    NotLinearizable,
+}

@@ -28,3 +28,23 @@ internal sealed class RegisterModel : ISequentialModel<long, RegisterInput, long
         };
     }
 }
+
+/// <summary>An operation on one register.</summary>
+/// <param name="Key">The name of the register.</param>
+/// <param name="Action">The kind of operation.</param>
+/// <param name="Value">The new value.</param>
+/// <param name="Expected">The expected value, for a compare-and-set.</param>
+internal readonly record struct RegisterInput(string Key, RegisterAction Action, long Value = 0, long Expected = 0);
+
+/// <summary>The kind of an operation on a register.</summary>
+internal enum RegisterAction
+{
+    /// <summary>Returns the value.</summary>
+    Read,
+
+    /// <summary>Sets the value.</summary>
+    Write,
+
+    /// <summary>Sets the value if the register has the expected value. Returns whether the value was set.</summary>
+    CompareAndSet,
+}

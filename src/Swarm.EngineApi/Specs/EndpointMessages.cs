@@ -65,3 +65,10 @@ internal sealed record DockerNetworkAttachmentConfig
 
     public Dictionary<string, string>? DriverOpts { get; set; }
 }
+
+/// <summary>The ports of a task on its node.</summary>
+internal sealed record DockerPortStatus
+{
+    [OmitEmpty]
+    public List<DockerPortConfig>? Ports { get; set; }
+}

@@ -27,8 +27,8 @@ internal static class PortReports
                 from node in Connected(nodes)
                 let reason = UnpublishedPorts.GetReason(node, port)
                 where reason.Length > 0 && reason != UnpublishedPorts.NoAddress
-                group NetworkSnapshot.NameOf(node) by reason into names
-                select $"{name} is not published on {NetworkDiagnosis.List([.. names])}: {names.Key}");
+                group NameText.Of(node) by reason into names
+                select $"{name} is not published on {NameText.List([.. names])}: {names.Key}");
         }
 
         return problems;
@@ -46,5 +46,5 @@ internal static class PortReports
     // Other nodes publish no ports.
     private static IEnumerable<Node> Connected(IEnumerable<Node> nodes) => nodes
         .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready && n.HasNetworkDriver(NetworkObjects.Overlay))
-        .OrderBy(NetworkSnapshot.NameOf, StringComparer.Ordinal);
+        .OrderBy(NameText.Of, StringComparer.Ordinal);
 }

@@ -2,7 +2,6 @@
 using System.Text;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 
 namespace Swarm.EngineApi.Tests.Services;

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
-using Swarm.EngineApi.Tasks;
 using Protocol = Swarm.Api.PortConfig.Types.Protocol;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;

@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+
+namespace Swarm.Client;
+
+/// <summary>Writes names for people. Pure.</summary>
+internal static class NameText
+{
+    private const int MaxListed = 5;
+
+    /// <summary>Gets the name of a node that people use.</summary>
+    public static string Of(Node node) =>
+        node.Spec?.Annotations is { Name.Length: > 0 } own ? own.Name : node.Description?.Hostname is { Length: > 0 } host ? host : node.Id;
+
+    /// <summary>Joins names for a sentence. Shows only the first ones.</summary>
+    public static string List(IReadOnlyCollection<string> names) => names.Count <= MaxListed
+        ? string.Join(", ", names)
+        : $"{string.Join(", ", names.Take(MaxListed))} and {names.Count - MaxListed} more";
+}

@@ -1,7 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Manager;
-
-/// <summary>Numbers about the streams on which a manager sends nodes the content of their networks. Only the leader has streams.</summary>
-/// <param name="FollowingNodes">The number of nodes with an open stream now.</param>
-/// <param name="ChangesSent">The number of changes that were sent to nodes since the start of this manager.</param>
-internal readonly record struct NetworkStreamStatistics(int FollowingNodes, long ChangesSent);

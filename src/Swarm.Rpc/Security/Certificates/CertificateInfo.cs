@@ -1,8 +1,0 @@
-// SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Security;
-
-/// <summary>The subject and the validity of a certificate, for any role.</summary>
-/// <param name="Subject">The subject.</param>
-/// <param name="NotBefore">The start of the validity.</param>
-/// <param name="NotAfter">The end of the validity.</param>
-internal sealed record CertificateInfo(CertificateSubject Subject, DateTimeOffset NotBefore, DateTimeOffset NotAfter);
