@@ -186,7 +186,10 @@ internal sealed unsafe class TreeDeletion(SafeHandle parent, byte[] name, string
         fixed (byte* memory = buffer)
         {
             nint length = LibC.syscall(ProcessorConstants.Current.SYS_getdents64, directory, (nint)memory, buffer.Length, 0);
-            return length >= 0 ? (int)length : throw Failure(Marshal.GetLastPInvokeError());
+            int errno = length < 0 ? Marshal.GetLastPInvokeError() : 0;
+
+            // Another thread or program can delete the same directory at the same time.
+            return errno is 0 or Linux.ENOENT ? (int)Math.Max(length, 0) : throw Failure(errno);
         }
     }
 

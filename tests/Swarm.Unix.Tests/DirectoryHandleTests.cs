@@ -105,6 +105,29 @@ public sealed class DirectoryHandleTests : IDisposable
         Assert.True(File.Exists(Path.Combine(outside, "file")));
     }
 
+    [Fact]
+    public async Task Delete_TwoThreadsAtOnce_BothSucceed()
+    {
+        string tree = Path.Combine(_root, "tree");
+        for (int i = 0; i < 300; i++)
+        {
+            Directory.CreateDirectory(Path.Combine(tree, "secrets", "inner"));
+            Directory.CreateDirectory(Path.Combine(tree, "configs"));
+            using var start = new Barrier(2);
+            Task other = Task.Factory.StartNew(Delete, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            Delete();
+            await other;
+
+            Assert.False(Directory.Exists(tree));
+
+            void Delete()
+            {
+                start.SignalAndWait(TestContext.Current.CancellationToken);
+                DirectoryHandle.DeleteTree(tree);
+            }
+        }
+    }
+
     // A path of this tree is longer than the kernel accepts, and the names are not valid UTF-8.
     [Fact]
     public void Delete_DeepTreeWithClosedDirectories_DeletesAll()
