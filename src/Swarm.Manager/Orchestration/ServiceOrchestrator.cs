@@ -249,8 +249,9 @@ internal abstract class ServiceOrchestrator : IController
     // A change of the other service causes the next check, as for waiting tasks.
     private bool HoldsUpdate(ServiceEntry entry, IStoreReader head)
     {
-        bool isHeld = entry.Update.Dirty.Any(key => entry.SlotsInUse.TryGetValue(key, out SlotInfo info) && info.IsRunning)
-            && StartGate.HoldsUpdate(entry.Service, head);
+        // This runs for each step of an update, and the second condition can read all slots.
+        bool isHeld = StartGate.HoldsUpdate(entry.Service, head)
+            && entry.Update.Dirty.Any(key => entry.SlotsInUse.TryGetValue(key, out SlotInfo info) && info.IsRunning);
         if (isHeld)
         {
             _held.Add(entry.Service.Id);
