@@ -74,6 +74,8 @@ public static class MethodRoles
             "List");
         Add(table, Writers, "/swarm.ext.v1.Images/",
             "Load", "Remove");
+        Add(table, Nodes, "/swarm.ext.v1.Jobs/",
+            "Start", "GetRun");
         Add(table, Nodes, "/swarm.ext.v1.Leases/",
             "Renew");
         Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ManagerLocator/",

@@ -41,6 +41,8 @@ internal sealed class ApiCalls(CallInvoker invoker, TimeProvider? time = null)
 
     public Api.Ext.Rebalancing.RebalancingClient Rebalancing { get; } = new(invoker.Intercept(new CancellationInterceptor()));
 
+    public Api.Ext.Jobs.JobsClient Jobs { get; } = new(invoker.Intercept(new CancellationInterceptor()));
+
     public TimeProvider Time { get; } = time ?? TimeProvider.System;
 
     /// <summary>Waits for the response to a call.</summary>

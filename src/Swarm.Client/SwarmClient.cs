@@ -54,6 +54,7 @@ public sealed partial class SwarmClient : IAsyncDisposable
         Rebalancing = new RebalanceOperations(calls, Services);
         Events = new EventOperations(calls, this);
         Images = new ImageOperations(calls);
+        Jobs = new JobOperations(calls);
     }
 
     /// <summary>Creates a client for the manager on this machine. The first call opens the connection.</summary>
@@ -115,6 +116,9 @@ public sealed partial class SwarmClient : IAsyncDisposable
 
     /// <summary>Gets the operations for the container images of the nodes.</summary>
     public ImageOperations Images { get; }
+
+    /// <summary>Gets the operations that start the jobs of host programs.</summary>
+    public JobOperations Jobs { get; }
 
     /// <summary>
     /// Creates a client whose reads also work while the managers have no leader, for example after the loss of their majority. Then nobody

@@ -126,6 +126,7 @@ public sealed class SwarmManager : IAsyncDisposable
             Api.Watch.BindService(watch),
             Ext.Backup.BindService(new BackupService(Writer, time, $"Swarm.Manager {Version}", read, backupLimits, Log<BackupService>())),
             Ext.Clients.BindService(new ClientsService(Writer, issuer, time, ManagerStatuses, read, Log<ClientsService>(), external)),
+            Ext.Jobs.BindService(new JobService(Writer, read)),
             Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)),
             Ext.Rebalancing.BindService(new RebalanceService(Writer, time, placement, read)),
             Ext.Leases.BindService(new LeaseService(Writer, Box("leases"), read)),

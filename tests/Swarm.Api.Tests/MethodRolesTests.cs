@@ -40,7 +40,7 @@ public sealed class MethodRolesTests
             ("NodeCA", _) => Joining,
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
             ("Departure", _) or ("Leases", "Renew") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
-            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests", _) => Nodes,
+            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Jobs", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,

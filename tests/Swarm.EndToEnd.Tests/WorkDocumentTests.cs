@@ -52,6 +52,29 @@ public sealed class WorkDocumentTests : IDisposable
     }
 
     [Fact]
+    public async Task Job_WithASchedule_CanBeStartedAtOnce()
+    {
+        const string Run = """
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            await host.Services.GetRequiredService<Swarm.Client.JobOperations>().RunAsync("invoices");
+            await host.StopAsync();
+            """;
+        string printed = await DocumentedCode.RunAsync(
+            "docs/background-work.md", "AddJob<Invoices>", ("/var/lib/app/node", $"{_home}/node"), ("await builder.Build().RunAsync();", Run));
+
+        Assert.StartsWith("creates invoices with the number ", printed, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Job_OnRequest_GetsItsArgument()
+    {
+        string printed = await DocumentedCode.RunAsync("docs/background-work.md", "AddJob<Import>", ("/var/lib/app/node", $"{_home}/node"));
+
+        Assert.Equal("imports march.csv\nthe import is complete", printed.Trim());
+    }
+
+    [Fact]
     public async Task Readme_ItsProgramRunsThreeCopies()
     {
         string printed = await DocumentedCode.RunAsync(

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api.Objects;
+using Swarm.Client;
 using Swarm.Core;
+using ApiTask = Swarm.Api.Objects.Task;
 using GoDuration = Swarm.Specs.GoDuration;
 
 namespace Swarm.Samples.Swarmctl;
@@ -9,11 +11,12 @@ namespace Swarm.Samples.Swarmctl;
 /// <summary>The output of <c>inspect</c> for the run and the schedule of a job.</summary>
 internal static class JobFields
 {
-    /// <summary>Adds the current run and the schedule of a job. Adds nothing for other services.</summary>
+    /// <summary>Adds the last runs and the schedule of a job. Adds nothing for other services.</summary>
     /// <param name="fields">The list of fields.</param>
     /// <param name="service">The service.</param>
+    /// <param name="tasks">The tasks of the service, including ended tasks.</param>
     /// <param name="now">The current time.</param>
-    public static void Add(FieldList fields, Service service, DateTimeOffset now)
+    public static void Add(FieldList fields, Service service, IReadOnlyCollection<ApiTask> tasks, DateTimeOffset now)
     {
         if (!service.IsJob())
         {
@@ -23,6 +26,11 @@ internal static class JobFields
         fields.AddHeading("Job");
         fields.Add(" Run", JobRuns.HasStarted(service) ? service.GetRun().ToString(CultureInfo.InvariantCulture) : "not started");
         fields.AddIfSet(" Started", Human.Ago(service.JobStatus?.LastExecution, now));
+        foreach (string run in ServiceStory.Of(service, tasks, [], now).Runs)
+        {
+            fields.Add(" History", run);
+        }
+
         ulong max = service.Spec.ReplicatedJob?.MaxConcurrent ?? 0;
         fields.AddIfSet(" Max Concurrent", max > 0 ? max.ToString(CultureInfo.InvariantCulture) : "");
         if (JobSchedule.Find(service.Spec) is not { } schedule)

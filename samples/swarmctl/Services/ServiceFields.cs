@@ -36,7 +36,7 @@ internal static class ServiceFields
         fields.AddLabels("Labels", "  ", service.Spec?.Annotations?.Labels);
         fields.Add("Replicas", Replicas(service, status));
         fields.AddIfSet("Start After", string.Join(", ", StartOrder.GetServices(service.Spec?.Annotations)));
-        JobFields.Add(fields, service, now);
+        JobFields.Add(fields, service, tasks, now);
         if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)
         {
             fields.AddHeading("Update Status");

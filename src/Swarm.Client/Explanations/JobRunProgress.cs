@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using ApiTask = Swarm.Api.Objects.Task;
+using GoDuration = Swarm.Specs.GoDuration;
 
 namespace Swarm.Client;
 
-/// <summary>Computes the progress of the current run of a job. Pure.</summary>
+/// <summary>Computes the progress of the current run of a job, and describes its last runs. Pure.</summary>
 internal static class JobRunProgress
 {
+    private const int MaxDescribed = 20;
+
     /// <summary>Computes the progress of a job from its tasks.</summary>
     public static ServiceProgress Of(Service job, IReadOnlyCollection<ApiTask> tasks)
     {
@@ -39,6 +43,31 @@ internal static class JobRunProgress
         // Other tasks of the run can start after a task that is not restarted.
         (ServicePhase phase, string reason) = GetPhase(job, open, isComplete, isActive || slots < desired);
         return new ServiceProgress(job.Id, job.Spec.Annotations?.Name ?? "", desired, running, completed, phase, reason) { IsJob = true };
+    }
+
+    /// <summary>Describes the runs of which the cluster still has tasks, newest first.</summary>
+    public static string[] DescribeRuns(Service job, IEnumerable<ApiTask> tasks) =>
+    [
+        .. tasks.Where(t => t.ServiceId == job.Id && t.DesiredState < TaskState.Remove).GroupBy(static t => t.GetRun())
+            .OrderByDescending(static run => run.Key).Take(MaxDescribed).Select(run => Describe(job, run.Key, [.. run])),
+    ];
+
+    private static string Describe(Service job, ulong run, ApiTask[] tasks)
+    {
+        // The task that decides the result of each slot.
+        ApiTask[] last = [.. tasks.GroupBy(t => SlotOf(job, t))
+            .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskReasons.CreatedAt(t)))!)];
+        ApiTask[] open = Array.FindAll(last, static t => t.ObservedState() != TaskState.Complete);
+        string error = open.Select(static t => t.Status?.Err ?? "").FirstOrDefault(static e => e.Length > 0) ?? "";
+        DateTimeOffset start = tasks.Min(TaskReasons.CreatedAt);
+        DateTimeOffset end = last.Max(t => t.Status?.Timestamp.ToTime() ?? start);
+        string time = GoDuration.Format(TimeSpan.FromSeconds(Math.Max(0, Math.Round((end - start).TotalSeconds))));
+        string retries = (tasks.Length - last.Length) switch { 0 => "", 1 => ", with 1 retry", var count => $", with {count} retries" };
+        string result = run == job.GetRun() && Of(job, tasks).Phase == ServicePhase.Converging ? $"has not ended{retries}"
+            : open.Length == 0 ? $"completed after {time}{retries}"
+            : error.Length > 0 ? $"failed after {time}{retries}: {error.ReplaceLineEndings(" ").TrimEnd('.')}"
+            : $"was stopped{retries}";
+        return string.Create(CultureInfo.InvariantCulture, $"run {run} started at {start:yyyy-MM-dd HH:mm:ss} UTC, and {result}");
     }
 
     private static (ServicePhase Phase, string Reason) GetPhase(Service job, List<ApiTask> open, bool isComplete, bool isActive)

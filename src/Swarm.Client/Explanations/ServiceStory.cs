@@ -31,6 +31,9 @@ public sealed record ServiceStory(
     /// <summary>Gets what nodes with tasks of the service report about themselves. Texts without the last full stop. Default: empty.</summary>
     public IReadOnlyList<string> NodeProblems { get; init; } = [];
 
+    /// <summary>Gets the last runs of a job in words, newest first: at most 20 texts without the last full stop. Default: empty.</summary>
+    public IReadOnlyList<string> Runs { get; init; } = [];
+
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
     /// <param name="service">The service.</param>
     /// <param name="tasks">
@@ -66,6 +69,7 @@ public sealed record ServiceStory(
         {
             PortProblems = PortReports.Find(service, nodes),
             NodeProblems = FindNodeProblems(own, nodes),
+            Runs = service.IsJob() ? JobRunProgress.DescribeRuns(service, tasks) : [],
         };
     }
 

@@ -19,6 +19,9 @@ internal sealed record ServiceDetails(
     /// <summary>Gets what does not work although the tasks run: published ports, and what their nodes report. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
+    /// <summary>Gets the last runs of a job in words, newest first. Texts without the last full stop.</summary>
+    public IReadOnlyList<string> Runs { get; init; } = [];
+
     /// <summary>Gets advice for a problem of the complete service. Null if there is none.</summary>
     public string? Advice { get; init; }
 }

@@ -33,6 +33,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
         {
             Advice = Texts.OrNull(story.Advice),
             Problems = [.. story.PortProblems, .. story.NodeProblems],
+            Runs = story.Runs,
         };
     }
 

@@ -74,7 +74,9 @@ internal sealed class ServiceDeclaration
             return;
         }
 
-        (stored.Annotations, stored.Task, stored.Endpoint) = (Spec.Annotations, Spec.Task, Spec.Endpoint);
+        // This counter shows how often an operator has forced a run. Another value would start a run.
+        TaskSpec task = JobRuns.IsJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
+        (stored.Annotations, stored.Task, stored.Endpoint) = (Spec.Annotations, task, Spec.Endpoint);
         (stored.Update, stored.Rollback) = (Spec.Update, Spec.Rollback);
         switch (Spec.ModeCase)
         {

@@ -91,7 +91,7 @@ public static class SwarmBuilderWorkExtensions
         return builder;
     }
 
-    private static ServiceSpec Build(ServiceBuilder service, string name)
+    internal static ServiceSpec Build(ServiceBuilder service, string name, string method = nameof(AddWork))
     {
         try
         {
@@ -99,7 +99,7 @@ public static class SwarmBuilderWorkExtensions
         }
         catch (SwarmException e)
         {
-            throw new SwarmException(e.Code, $"the service '{name}' of AddWork is not valid: {SpecErrors.Explain(e)}", e)
+            throw new SwarmException(e.Code, $"the service '{name}' of {method} is not valid: {SpecErrors.Explain(e)}", e)
             {
                 Reason = e.Reason,
                 Arguments = e.Arguments,

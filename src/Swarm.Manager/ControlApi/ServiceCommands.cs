@@ -24,7 +24,7 @@ internal static class ServiceCommands
         {
             // The first run of a job with a schedule starts at its first planned time.
             service.JobStatus = JobRuns.CreateWaiting(run: 0);
-            service.JobStatus = JobSchedule.Find(resolved) is null ? JobRuns.StartNext(service, tx.Now) : service.JobStatus;
+            service.JobStatus = JobRuns.StartsOnChange(resolved) ? JobRuns.StartNext(service, tx.Now) : service.JobStatus;
         }
 
         tx.Create(service);
@@ -105,7 +105,7 @@ internal static class ServiceCommands
         return updated;
     }
 
-    // Each change of a job starts a run, as in SwarmKit. A job with a schedule waits for its next time, unless the user forces a run.
+    // Each change of a job starts a run, as in SwarmKit. Other jobs wait for their schedule or a request, unless the user forces a run.
     private static JobStatus? GetJobStatus(IStoreTransaction tx, Service stored, ServiceSpec spec)
     {
         if (!stored.IsJob())
@@ -114,6 +114,6 @@ internal static class ServiceCommands
         }
 
         bool isForced = spec.Task.ForceUpdate != stored.Spec.Task.ForceUpdate;
-        return JobSchedule.Find(spec) is not null && !isForced ? stored.JobStatus : JobRuns.StartNext(stored, tx.Now);
+        return isForced || JobRuns.StartsOnChange(spec) ? JobRuns.StartNext(stored, tx.Now) : stored.JobStatus;
     }
 }

@@ -18,8 +18,8 @@ internal static class ServiceCompletion
     /// </summary>
     /// <remarks>
     /// The restart policy can cause this, for example the condition <c>none</c>. A service with 0 replicas has also finished when its last
-    /// task has stopped. A job has finished when its run has ended. A job with a schedule never finishes. The result is exact, because the
-    /// orchestrator ends a task and creates its replacement in one transaction.
+    /// task has stopped. A job has finished when its run has ended. A job with a schedule or with requests never finishes. The result is
+    /// exact, because the orchestrator ends a task and creates its replacement in one transaction.
     /// </remarks>
     /// <returns>True if no task of the service runs or will run.</returns>
     public static bool HasFinished(Service service, IStoreReader state)
@@ -39,7 +39,7 @@ internal static class ServiceCompletion
 
         if (service.IsJob())
         {
-            return JobSchedule.Find(service.Spec) is null && HasRunEnded(service, state);
+            return JobRuns.StartsOnChange(service.Spec) && HasRunEnded(service, state);
         }
 
         var finished = tasks.GroupBy(SlotKey.Of)

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Store;
 using ApiTask = Swarm.Api.Objects.Task;
@@ -49,6 +50,11 @@ internal static class TransactionExtensions
         if (restarts > 0 || waits || hasFirstSlot)
         {
             task.Annotations = CreateLabels(service, restarts, waits, hasFirstSlot);
+        }
+
+        if (JobRuns.StartsOnRequest(service.Spec))
+        {
+            JobRequests.AddLabels(tx, service, task.Annotations ??= new Annotations());
         }
 
         tx.Create(TaskAllocator.Prepare(task, service));

@@ -24,6 +24,38 @@ public sealed class JobStoryTests
     }
 
     [Fact]
+    public void Inspect_Job_ShowsItsLastRuns()
+    {
+        Service job = TestObjects.Service();
+        job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
+        job.JobStatus = new JobStatus { JobIteration = new() { Index = 3 }, LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now) };
+        ApiTask[] tasks =
+        [
+            Attempt(0, 90, TaskState.Failed, "exit 1"), Attempt(0, 80, TaskState.Complete), Attempt(1, 60, TaskState.Failed, "exit 2"),
+            Attempt(2, 40, TaskState.Shutdown), Attempt(3, 20, TaskState.Running),
+        ];
+        var fields = new Samples.Swarmctl.FieldList();
+        using var output = new StringWriter();
+
+        Samples.Swarmctl.JobFields.Add(fields, job, tasks, TestManager.Now);
+        fields.WriteTo(output);
+
+        Assert.Matches(
+            "History +: run 3 started at .* UTC, and has not ended\\s+History +: run 2 .* and was stopped\\s+"
+                + "History +: run 1 .* and failed after 5s: exit 2\\s+History +: run 0 .* and completed after 15s, with 1 retry\\s",
+            output.ToString());
+
+        ApiTask Attempt(ulong run, int age, TaskState state, string error = "")
+        {
+            ApiTask task = TestObjects.Created(TestObjects.Task($"t{age}", job, 0, state, err: error), age);
+            task.Status.Timestamp = Timestamp.FromDateTimeOffset(TestManager.Now.AddSeconds(5 - age));
+            task.JobIteration = new() { Index = run };
+            task.DesiredState = state is TaskState.Running or TaskState.Complete ? TaskState.Complete : TaskState.Shutdown;
+            return task;
+        }
+    }
+
+    [Fact]
     public void Of_Job_CountsCompletedTasksOfTheCurrentRun()
     {
         Service job = TestObjects.Service();

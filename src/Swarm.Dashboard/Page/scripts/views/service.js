@@ -49,6 +49,9 @@ function overview(service, { data, error }) {
   return [
     progress(service, data),
     problems(data, error),
+    data?.runs.length > 0 && h('section', { class: 'panel', key: 'runs' },
+      h('header', null, h('h2', null, 'Last runs')),
+      h('ul', { class: 'story' }, data.runs.map((text) => h('li', { key: text }, text)))),
     h('div', { class: 'columns', key: 'facts' },
       panel('Settings', facts([
         ['Runs', h('span', { class: 'mono' }, service.work)],
