@@ -7,6 +7,7 @@
 #   histories FIRST_SEED SEEDS [STEPS]   all operations in random order; checks the rules after each step (default: 1,000 seeds, 60 steps)
 #   managers FIRST_SEED SEEDS [ACTIONS]  complete managers; each node must end as commanded last (default: 20,000 seeds). With one seed, it prints
 #                                        everything that happens. ACTIONS selects some actions of this seed, for example 0,3,7
+#   peers FIRST_SEED SEEDS               first starts of nodes with the same peers; never two clusters (default: 1,000,000 seeds)
 #   raft FIRST_SEED SEEDS [trace]        Raft members, without and with lost directories (default: one seed); trace prints all events.
 #                                        With SWARM_RAFT_SIM_ONLY=WithLostDirectories, it runs only the second kind
 set -euo pipefail
@@ -27,6 +28,11 @@ simulate_managers() {
   export SWARM_MANAGERS_SIM_FIRST=${1:-1} SWARM_MANAGERS_SIM_COUNT=${2:-20000} "${large_generation[@]}"
   [ -z "${3:-}" ] || export SWARM_MANAGERS_SIM_ACTIONS=$3
   build_and_run tests/Swarm.Hosting.Tests -noColor -method '*SimulatedManagersTests.RandomScenarios_*'
+}
+
+simulate_peers() {
+  export SWARM_PEERS_SIM_FIRST=${1:-1} SWARM_PEERS_SIM_COUNT=${2:-1000000} "${large_generation[@]}"
+  build_and_run tests/Swarm.Hosting.Tests -noColor -method '*FirstStartSimulationTests.Seeds_*'
 }
 
 simulate_raft() {

@@ -70,6 +70,8 @@ public static class MethodRoles
             "Announce", "AnnounceRestart");
         Add(table, Writers | AllowedCallers.ExceptWorkers, "/swarm.ext.v1.Exec/",
             "Start");
+        Add(table, Joining, "/swarm.ext.v1.Formation/",
+            "GetRoot", "GetState");
         Add(table, Readers, "/swarm.ext.v1.Images/",
             "List");
         Add(table, Writers, "/swarm.ext.v1.Images/",

@@ -148,6 +148,22 @@ internal static partial class HostingLog
         Message = "the last message was written several times. If it repeats, it now appears only once in {Minutes} minutes")]
     public static partial void LineRepeats(ILogger logger, double minutes);
 
+    [LoggerMessage(EventId = 90, Level = LogLevel.Information, Message = "waiting for the cluster: {Reason}")]
+    public static partial void WaitsForPeers(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 91, Level = LogLevel.Warning, Message = "the node cannot enter its cluster, and tries again: {Reason}")]
+    public static partial void PeersDoNotMatch(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 92, Level = LogLevel.Warning,
+        Message = "the state directory {Directory} is not on a volume, so it is deleted with this container. "
+            + "If most managers lose their directories, the cluster stops. Mount a volume there")]
+    public static partial void NoVolume(ILogger logger, string directory);
+
+    [LoggerMessage(EventId = 93, Level = LogLevel.Error,
+        Message = "the peer {Peer} is a manager of cluster {Other}, but this node belongs to cluster {Cluster}. Both clusters run the work. "
+            + "Keep one cluster: stop the nodes of the other cluster, empty their state directories, and start them again")]
+    public static partial void PeerInOtherCluster(ILogger logger, string peer, string other, string cluster);
+
     [LoggerMessage(EventId = 80, Level = LogLevel.Warning,
         Message = "the certificate of node {Node} expired at {NotAfter:u}. The node gets a new one as soon as a manager responds. "
             + "If this does not happen, let the node leave ('swarmd leave --force' with the same options) and join again")]

@@ -25,6 +25,7 @@ internal sealed class NodeContext
         (JoinAddresses, JoinToken, UnlockKey) = (options.JoinAddresses, options.JoinToken, options.UnlockKey);
         (IsDeclared, ForcesNewCluster) = (options.IsClusterDeclared, options.ForceNewCluster);
         dependencies.Manager.ExternalAuthority ??= new CfsslAuthority(() => Credentials.Current);
+        Peers = dependencies.Peers is { } peers ? new PeerFormation(this, peers) : null;
     }
 
     /// <summary>Gets or sets the options of the node in its current cluster. Thread-safe.</summary>
@@ -52,6 +53,9 @@ internal sealed class NodeContext
 
     /// <summary>Gets whether the node belongs to the declared cluster of its options, or will create or join it.</summary>
     public bool IsDeclared { get; private set; }
+
+    /// <summary>Gets the object that finds the cluster of the node's peers. Null without peers, and after the node has left them.</summary>
+    public PeerFormation? Peers { get; private set; }
 
     /// <summary>Gets or sets the addresses of managers to join. Empty if there is none.</summary>
     public IReadOnlyList<string> JoinAddresses { get; set; }
@@ -130,6 +134,7 @@ internal sealed class NodeContext
         _credentials = new NodeCredentialsSource();
         (_options, ForcesNewCluster) = (_configured, false);
         (IsDeclared, JoinAddresses, JoinToken, UnlockKey) = (false, [], "", "");
+        Peers = null;
     }
 
     private static NodeAddressOptions AddressesOf(SwarmNodeOptions options) =>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.Metrics;
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Agent;
@@ -65,12 +66,12 @@ public sealed class SwarmNodeDependencies
     public SwarmAgentOptions Agent { get; init; } = new();
 
     /// <summary>
-    /// Gets the discovery of managers. It is used in addition to <see cref="SwarmNodeOptions.JoinAddress"/>. Default: the join file, or
-    /// null if the node has none.
+    /// Gets the discovery of managers. It is used in addition to <see cref="SwarmNodeOptions.JoinAddress"/>. Default: the join file or the
+    /// peers, or null if the node has neither.
     /// </summary>
     public IManagerDiscovery? Discovery
     {
-        get => field ?? JoinFile;
+        get => field ?? (IManagerDiscovery?)JoinFile ?? Peers;
         init;
     }
 
@@ -96,6 +97,12 @@ public sealed class SwarmNodeDependencies
 
     /// <summary>Gets or sets the file <see cref="SwarmNodeOptions.JoinFile"/>. The node sets it.</summary>
     internal JoinFile? JoinFile { get; set; }
+
+    /// <summary>Gets or sets the list <see cref="SwarmNodeOptions.Peers"/>. The node sets it.</summary>
+    internal PeerList? Peers { get; set; }
+
+    /// <summary>Gets the function that resolves the names of peers. Default: the resolver of the operating system.</summary>
+    internal Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
 
     /// <summary>Gets the factory for the meter of the node's metrics. Default: the node creates its own meter.</summary>
     public IMeterFactory? Meters { get; init; }

@@ -23,6 +23,9 @@ public sealed class SwarmNodeOptions
     /// <summary>The maximum number of managers that a node stores: 64.</summary>
     internal const int MaxManagers = 64;
 
+    private const int MinSecretLength = 32;
+    private TimeSpan? _clusterTimeout;
+
     /// <summary>
     /// Gets or sets the directory in which the node stores its certificate and tasks. It is created if it does not exist. Other users
     /// cannot list it.
@@ -44,6 +47,25 @@ public sealed class SwarmNodeOptions
 
     /// <summary>Gets the name with which the node appears in the cluster.</summary>
     internal string NodeName => Hostname.Length > 0 ? Hostname : Dns.GetHostName();
+
+    /// <summary>
+    /// Gets or sets the machines of the cluster, each as HOST or HOST:PORT. The default port is 4242. A single entry is a DNS name with the
+    /// addresses of all machines. All nodes have the same value and the same <see cref="Secret"/>, and start in any order.
+    /// </summary>
+    /// <value>Default: none. At most 64 entries.</value>
+    /// <remarks>
+    /// The first start needs all peers. After that, a node with an empty state directory joins as a new node. A node finds its own entry by
+    /// its <see cref="Hostname"/> or its addresses, and listens there. If several entries belong to one machine, <see cref="Listen"/>
+    /// selects one of them.
+    /// </remarks>
+    public IReadOnlyList<string> Peers { get; set; } = [];
+
+    /// <summary>
+    /// Gets or sets the secret with which the <see cref="Peers"/> recognize each other. It is never sent. Everyone who knows it can add nodes
+    /// to the cluster. To create one, run <c>openssl rand -hex 32</c>.
+    /// </summary>
+    /// <value>Default: null. With <see cref="Peers"/>, at least 32 characters. Without them, it has no effect.</value>
+    public string? Secret { get; set; }
 
     /// <summary>
     /// Gets or sets the address of a manager to join, as HOST:PORT. Leave it empty if the node creates a cluster or has already joined.
@@ -76,9 +98,13 @@ public sealed class SwarmNodeOptions
     /// </remarks>
     public string FirstNode { get; set; } = "";
 
-    /// <summary>Gets or sets how long a node waits for the cluster of <see cref="FirstNode"/> at its first start.</summary>
-    /// <value>Default: 5 min. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
-    public TimeSpan ClusterTimeout { get; set; } = TimeSpan.FromMinutes(5);
+    /// <summary>Gets or sets how long a node waits for <see cref="Peers"/> or for the cluster of <see cref="FirstNode"/> at its first start.</summary>
+    /// <value>Default: 5 min, and no limit with <see cref="Peers"/>. Must be greater than zero, or <see cref="Timeout.InfiniteTimeSpan"/>.</value>
+    public TimeSpan ClusterTimeout
+    {
+        get => _clusterTimeout ?? (Peers.Count > 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMinutes(5));
+        set => _clusterTimeout = value;
+    }
 
     /// <summary>
     /// Gets or sets whether the node can run without a cluster. If true, a start neither creates nor joins a cluster: call
@@ -97,6 +123,7 @@ public sealed class SwarmNodeOptions
     /// <value>
     /// Default: <c>127.0.0.1:0</c>, which only nodes on this machine can reach. For nodes on other machines, set for example
     /// <c>0.0.0.0:4242</c>. A cluster with <see cref="FirstNode"/>, but without a <see cref="JoinFile"/>, needs a fixed port.
+    /// With <see cref="Peers"/>, port 0 means the entry of this node.
     /// </value>
     public string Listen { get; set; } = "127.0.0.1:0";
 
@@ -201,6 +228,9 @@ public sealed class SwarmNodeOptions
     /// </summary>
     internal bool IsClusterDeclared => JoinFile.Length > 0 || FirstNode.Length > 0;
 
+    /// <summary>Gets whether <see cref="Listen"/> has a fixed port.</summary>
+    internal bool HasListenPort => !Listen.EndsWith(":0", StringComparison.Ordinal);
+
     /// <summary>Gets the addresses in <see cref="JoinAddress"/>.</summary>
     internal IReadOnlyList<string> JoinAddresses => SplitAddresses(JoinAddress);
 
@@ -212,6 +242,7 @@ public sealed class SwarmNodeOptions
     {
         var copy = (SwarmNodeOptions)MemberwiseClone();
         copy.ExternalAuthorities = [.. ExternalAuthorities];
+        copy.Peers = [.. Peers];
         copy.AddressPools = [.. AddressPools];
         copy.EngineLabels = new SortedDictionary<string, string>(EngineLabels, StringComparer.Ordinal);
         copy.GenericResources = [.. GenericResources];
@@ -229,6 +260,18 @@ public sealed class SwarmNodeOptions
             !IsClusterOptional || (!IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0),
             "SwarmNodeOptions.IsClusterOptional has no effect together with JoinFile, FirstNode, JoinAddress or JoinToken. "
                 + "Call SwarmNode.JoinAsync instead.");
+        if (Peers.Count > 0)
+        {
+            PeerList.Validate(Peers);
+            Require(
+                !IsClusterOptional && !IsClusterDeclared && JoinAddress.Length == 0 && JoinToken.Length == 0,
+                "SwarmNodeOptions.Peers replaces JoinFile, FirstNode, JoinAddress, JoinToken and IsClusterOptional. Remove these options.");
+            Require(
+                Secret?.Trim().Length >= MinSecretLength,
+                $"SwarmNodeOptions.Peers needs a Secret of at least {MinSecretLength} characters, the same on all machines. "
+                    + "To create one, run 'openssl rand -hex 32'.");
+        }
+
         if (JoinAddress.Length > 0)
         {
             foreach (string address in JoinAddresses)
@@ -253,7 +296,7 @@ public sealed class SwarmNodeOptions
 
         RequireAddress(Listen, nameof(Listen), "--listen-remote-api");
         Require(
-            FirstNode.Length == 0 || JoinFile.Length > 0 || !Listen.EndsWith(":0", StringComparison.Ordinal),
+            FirstNode.Length == 0 || JoinFile.Length > 0 || HasListenPort,
             "without a join file, the other nodes look for the managers at a fixed port. "
                 + "Set SwarmNodeOptions.Listen, for example to 0.0.0.0:4242, or set JoinFile.");
         if (Advertise.Length > 0)

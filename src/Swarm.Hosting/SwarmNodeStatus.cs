@@ -22,7 +22,7 @@ public sealed record SwarmNodeStatus(
     public SwarmNodeState State { get; internal init; }
 
     /// <summary>Gets the reason why the node is <see cref="SwarmNodeState.Locked"/> or <see cref="SwarmNodeState.Failed"/>, in one line.
-    /// Otherwise empty.</summary>
+    /// While the node waits for its peers, it names the missing peers. Otherwise empty.</summary>
     public string StateReason { get; internal init; } = "";
 
     /// <summary>

@@ -37,7 +37,7 @@ public sealed class MethodRolesTests
         return (service, parts[2]) switch
         {
             ("CA", "GetRootCACertificate") or ("Peer", "Capabilities") => Everyone,
-            ("NodeCA", _) => Joining,
+            ("NodeCA" or "Formation", _) => Joining,
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
             ("Departure", _) or ("Leases", "Renew") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
             ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests", _) => Nodes,

@@ -67,13 +67,13 @@ public sealed class WorkDocumentTests : IDisposable
     public async Task WebApplication_WithAllExtensions_RunsThem()
     {
         string[] expected = ["mailer 1 runs", "mailer 2 runs", "mailer 3 runs", "invoices run in term ", "the controller runs"];
+
+        // The program runs alone here. The tests of Swarm.Hosting start several peers.
         string printed = await DocumentedCode.RunAsync(
             "docs/embedding.md",
             "AddPlacementPlugin<PreferCheapNodes>",
             ("CreateBuilder(args)", "CreateBuilder([.. args, \"--urls\", \"http://127.0.0.1:0\"])"),
-            ("10.0.0.5:4242", $"127.0.0.1:{TestCluster.FreePort()}"),
-            ("/run/shared/cluster.join", $"{_home}/cluster.join"),
-            ("node.FirstNode = \"app-1\";", $"node.Hostname = node.FirstNode = \"app-1\"; node.StateDirectory = \"{_home}/node\";"),
+            ("node.Peers = [\"app-1\", \"app-2\", \"app-3\"];", $"node.StateDirectory = \"{_home}/node\";"),
             ("await builder.Build().RunAsync();", RunUntil(expected)));
 
         Assert.All(expected, line => Assert.Contains(line, printed, StringComparison.Ordinal));

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Collections.Concurrent;
+using System.Net;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Agent;
@@ -43,7 +44,8 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
         IJoinTokenProvider? tokens = null,
         IManagerDiscovery? discovery = null,
         string? host = null,
-        IReadOnlyList<IExecutor>? executors = null)
+        IReadOnlyList<IExecutor>? executors = null,
+        Func<string, CancellationToken, Task<IPAddress[]>>? resolve = null)
     {
         options.Hostname = name;
         InMemoryHost place = _network.AddHost(host ?? name, _mailboxes.Create($"{name}/network"));
@@ -58,6 +60,7 @@ internal sealed class NodeKit : ILoggerProvider, ILogger
             Mailboxes = _mailboxes,
             Loggers = _loggers,
             Discovery = discovery,
+            Resolve = resolve ?? Dns.GetHostAddressesAsync,
             JoinTokens = tokens,
             TokenPublisher = tokens as IJoinTokenPublisher,
         });

@@ -52,7 +52,8 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         var known = new List<string>(context.Dependencies.Identity.LoadManagers());
         known.InsertRange(0, [.. context.JoinAddresses.Except(known)]);
 
-        if (context.Dependencies.Discovery is { } discovery)
+        // Most peers of a large cluster are workers, which do not listen. A node that needs a manager first tries the known managers.
+        if (context.Dependencies.Discovery is { } discovery && !(discovery is PeerList && isRequired && known.Count > 0))
         {
             known.AddRange((await DiscoverAsync(discovery, isRequired && known.Count == 0, cancellationToken)).Except(known));
         }

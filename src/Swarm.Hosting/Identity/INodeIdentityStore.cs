@@ -53,7 +53,10 @@ public interface INodeIdentityStore
     /// <returns>Addresses as HOST:PORT.</returns>
     IReadOnlyList<string> LoadManagers();
 
-    /// <summary>Saves the addresses of the known managers.</summary>
+    /// <summary>
+    /// Saves the addresses of the known managers. They are on disk when the method returns. Before the first start of a cluster, the node
+    /// saves the <see cref="SwarmNodeOptions.Peers"/> to which it has agreed.
+    /// </summary>
     /// <param name="addresses">Addresses as HOST:PORT.</param>
     void SaveManagers(IReadOnlyList<string> addresses);
 

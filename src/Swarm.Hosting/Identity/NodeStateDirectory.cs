@@ -110,7 +110,14 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     /// <inheritdoc/>
     public void SaveManagers(IReadOnlyList<string> addresses)
     {
-        Write(File("managers"), addresses.Take(MaxManagers));
+        string file = File("managers");
+        Guard(file, () =>
+        {
+            SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(addresses.Take(MaxManagers).Select(static a => a + "\n"))));
+            SafeFile.ReplaceWithNew(file);
+            SafeFile.SyncDirectory(Path);
+            return true;
+        });
     }
 
     /// <inheritdoc/>

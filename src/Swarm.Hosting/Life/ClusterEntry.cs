@@ -34,6 +34,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
 
     /// <summary>Gets how the node gets a cluster according to its options, if it has none.</summary>
     public EntryKind Configured => context.Options.IsClusterOptional ? EntryKind.None
+        : context.Peers is not null ? EntryKind.Join
         : (_formation is null ? context.JoinToken.Length == 0 : _formation.IsFirst) ? EntryKind.Create : EntryKind.Join;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
@@ -72,6 +73,7 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
         }
 
         context.RestoreAddresses();
+        await (context.Peers?.UseOwnAddressesAsync(cancellationToken) ?? Task.CompletedTask);
         if (context.IsDeclared)
         {
             _formation!.RequireSameCluster(known);
@@ -106,12 +108,8 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
     {
         context.SaveAddresses(context.Options);
 
-        // The first node also joins if it has lost its state, but the other managers have it.
-        if (kind == EntryKind.Join || (context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken)))
+        if (await (context.Peers?.JoinAsync(cancellationToken) ?? JoinWithTokenAsync(kind, cancellationToken)) is { } joined)
         {
-            NodeCredentials joined = context.IsDeclared
-                ? await _formation!.WaitAndJoinAsync(Token, cancellationToken)
-                : await JoinKnownManagerAsync(cancellationToken);
             context.Credentials.Replace(joined);
             return new NodeLifeInput.Entered(IdentityOrigin.Joined, joined.Role);
         }
@@ -183,6 +181,12 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
                     + "Use the state directory of a remaining manager.");
         }
     }
+
+    // Returns null if this node creates the cluster. The first node also joins if it has lost its state, but the other managers have it.
+    private async Task<NodeCredentials?> JoinWithTokenAsync(EntryKind kind, CancellationToken cancellationToken) =>
+        kind != EntryKind.Join && !(context.IsDeclared && await _formation!.HasClusterAsync(Token, cancellationToken)) ? null
+        : context.IsDeclared ? await _formation!.WaitAndJoinAsync(Token, cancellationToken)
+        : await JoinKnownManagerAsync(cancellationToken);
 
     private async Task<NodeCredentials> JoinKnownManagerAsync(CancellationToken cancellationToken)
     {

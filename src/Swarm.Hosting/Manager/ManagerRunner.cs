@@ -104,7 +104,7 @@ internal sealed class ManagerRunner(
         part.Introducer = WorkerIntroducer.Start(context, address, part.Manager);
         part.Publishing = context.IsDeclared && Dependencies.TokenPublisher is { } publisher
             ? new JoinPublishing(part.Manager, publisher, Dependencies.Mailboxes.Time, context.Logger).RunAsync(part.Stopping)
-            : Task.CompletedTask;
+            : context.Peers?.ReportOtherClustersAsync(part.Stopping) ?? Task.CompletedTask;
     }
 
     /// <summary>Stops the manager part. The agent and the certificate renewal continue with the other managers.</summary>
@@ -194,7 +194,7 @@ internal sealed class ManagerRunner(
         {
             RemoteAddress = address.Listen,
             RemoteAddressSetting = RemoteAddressSetting,
-            RemoteServices = manager.RemoteServices,
+            RemoteServices = context.Peers is { } peers ? [.. manager.RemoteServices, peers.Serve(manager)] : manager.RemoteServices,
             ControlSocketPath = context.Options.ListenControlApi.Length > 0 ? context.Options.ListenControlApi : null,
             ControlSocketPathSetting = "--listen-control-api (in C#: SwarmNodeOptions.ListenControlApi)",
             LocalServices = manager.LocalServices,
@@ -310,7 +310,7 @@ internal sealed class StartedManager(SwarmManager manager, ClusterLog log, Local
     /// <summary>Gets or sets the object that introduces Docker Engines to each other. Null if the manager does not do it.</summary>
     public WorkerIntroducer? Introducer { get; set; }
 
-    /// <summary>Gets or sets the work that publishes the join tokens. It ends after <see cref="Stopping"/> was cancelled.</summary>
+    /// <summary>Gets or sets the work that publishes the join tokens, or checks the peers. It ends after <see cref="Stopping"/> was cancelled.</summary>
     public Task Publishing { get; set; } = Task.CompletedTask;
 
     /// <summary>Gets or sets the work that measures the start of tasks. It ends after <see cref="Stopping"/> was cancelled.</summary>

@@ -130,7 +130,7 @@ internal sealed class NodeTelemetry : IDisposable
             session.Problem)
         {
             State = State,
-            StateReason = StateReason,
+            StateReason = _context.Peers?.WaitReason is { Length: > 0 } waitReason ? waitReason : StateReason,
             CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,

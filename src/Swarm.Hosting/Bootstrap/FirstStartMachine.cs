@@ -1,0 +1,149 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Decides whether a node without a cluster waits, joins a cluster or creates it. In each round, the caller requests the state of the other
+/// peers. README.md in this folder explains the rules. Deterministic state machine without clock or I/O. Not thread-safe.
+/// </summary>
+/// <param name="id">A new random id. The node must not enter a cluster while it responds with this id.</param>
+/// <param name="address">The entry of this node in the list of peers.</param>
+/// <param name="agreed">The list that the node stored after <see cref="FirstStartStep.Agree"/>. Empty if there is none.</param>
+internal sealed class FirstStartMachine(string id, string address, IReadOnlyList<string> agreed)
+{
+    private const int MaxDetails = 3;
+
+    private IReadOnlyList<string> _agreed = agreed;
+    private IReadOnlyList<string> _found = [];
+    private string _creatorId = "";
+
+    // The ids of the other peers, if all of them confirmed this node as the creator in the previous round.
+    private string[]? _confirmed;
+
+    /// <summary>Gets the response for other peers. After <see cref="FirstStartStep.Agree"/>, store the list before you read it.</summary>
+    public PeerStateResponse State =>
+        new() { Id = id, Address = address, Peers = { Peers }, IsAgreed = _agreed.Count > 0, CreatorId = _creatorId };
+
+    private IReadOnlyList<string> Peers => _agreed.Count > 0 ? _agreed : _found;
+
+    /// <summary>Starts a round.</summary>
+    /// <param name="found">The sorted peers that the options name now.</param>
+    /// <returns>The peers to ask.</returns>
+    public IReadOnlyList<string> BeginRound(IReadOnlyList<string> found)
+    {
+        _found = found;
+        return [.. _agreed.Union(found).Where(peer => peer != address)];
+    }
+
+    /// <summary>Ends a round.</summary>
+    /// <param name="replies">One reply for each peer from <see cref="BeginRound"/>, in the same order.</param>
+    public FirstStartStep EndRound(IReadOnlyList<PeerReply> replies)
+    {
+        string[]? confirmedBefore = _confirmed;
+        _confirmed = null;
+        if (replies.Where(static r => r.State?.ClusterId.Length > 0).ToArray() is { Length: > 0 } managers)
+        {
+            return Join(managers);
+        }
+
+        // A peer that has agreed cannot change its list. So the other peers of this list must use it, too.
+        if (_agreed.Count == 0 && replies.FirstOrDefault(r => r.State is { IsAgreed: true } s && s.Peers.Contains(r.Address) && s.Peers.Contains(address))
+            is { State: { } earlier })
+        {
+            return new FirstStartStep.Agree(_agreed = [.. earlier.Peers]);
+        }
+
+        PeerReply[] others = [.. replies.Where(r => Peers.Contains(r.Address)).Select(Check)];
+        if (others.Length == 0 || !Peers.Contains(address))
+        {
+            return new FirstStartStep.Wait($"no manager responds, and the peers for a new cluster are: {Show(Peers)}. {HowToChangePeers}");
+        }
+
+        if (Array.FindAll(others, static r => r.State is null) is { Length: > 0 } missing)
+        {
+            return WaitFor(missing);
+        }
+
+        if (_agreed.Count == 0)
+        {
+            return new FirstStartStep.Agree(_agreed = _found);
+        }
+
+        if (_agreed[0] != address)
+        {
+            _creatorId = others[0].State!.Id;
+            return new FirstStartStep.Wait($"all peers respond, and {_agreed[0]} creates the cluster");
+        }
+
+        if (others.Any(r => r.State!.CreatorId != id))
+        {
+            return new FirstStartStep.Wait("all peers respond, and this node creates the cluster when they have agreed");
+        }
+
+        // The responses of one round are from different moments. The same ids in two rounds prove a moment at which no peer had a cluster.
+        _confirmed = [.. others.Select(static r => r.State!.Id)];
+        return confirmedBefore?.SequenceEqual(_confirmed) == true ? new FirstStartStep.Create() : new FirstStartStep.Repeat();
+    }
+
+    private string HowToChangePeers => _agreed.Count == 0 || _agreed.SequenceEqual(_found)
+        ? "Check SwarmNodeOptions.Peers on all machines"
+        : "This node has agreed to this list. For a new cluster with other peers, stop all nodes and empty their state directories";
+
+    private static string Show(IEnumerable<string> addresses) => string.Join(", ", addresses);
+
+    private static FirstStartStep Join(PeerReply[] managers)
+    {
+        if (managers.Any(m => m.State!.ClusterId != managers[0].State!.ClusterId))
+        {
+            return new FirstStartStep.Wait(
+                $"the peers belong to different clusters: {Show(managers.Select(static m => $"{m.Address} to {m.State!.ClusterId}"))}. "
+                    + "Keep one cluster, and empty the state directories of the other nodes",
+                IsMistake: true);
+        }
+
+        return Array.FindAll(managers, static m => m.State!.JoinToken.Length > 0) is { Length: > 0 } ready
+            ? new FirstStartStep.Join(ready)
+            : new FirstStartStep.Wait($"the manager {managers[0].Address} is starting");
+    }
+
+    private FirstStartStep.Wait WaitFor(PeerReply[] missing) => new(
+        $"missing peers: {Show(missing.Select(static r => r.Address))}. A new cluster needs all peers, and an existing cluster needs a manager. "
+            + string.Join(' ', missing.OrderBy(static r => !r.IsMistake).Take(MaxDetails).Select(static r => $"{r.Address}: {r.Problem}."))
+            + (_agreed.Count == 0 || _agreed.SequenceEqual(_found) ? "" : $" {HowToChangePeers}."),
+        missing.Any(static r => r.IsMistake));
+
+    private PeerReply Check(PeerReply reply) =>
+        reply.State is not { } state ? reply
+        : state.Address != reply.Address
+            ? new(reply.Address, null, $"the node {state.Address} responds at this address. Check the addresses of the machines", IsMistake: true)
+        : !state.Peers.SequenceEqual(Peers)
+            ? new(reply.Address, null, $"it has other peers ({Show(state.Peers)}). Set the same SwarmNodeOptions.Peers on all machines", IsMistake: true)
+        : reply;
+}
+
+/// <summary>The result of a request to a peer.</summary>
+/// <param name="Address">The entry of the peer.</param>
+/// <param name="State">The response. Null if there is none, or if it cannot be used.</param>
+/// <param name="Problem">The reason why there is no response.</param>
+/// <param name="IsMistake">True if an operator must probably correct something.</param>
+internal sealed record PeerReply(string Address, PeerStateResponse? State, string Problem = "", bool IsMistake = false);
+
+/// <summary>The action after a round of a <see cref="FirstStartMachine"/>.</summary>
+internal abstract record FirstStartStep
+{
+    /// <summary>Report the reason, and start the next round after a delay.</summary>
+    public sealed record Wait(string Reason, bool IsMistake = false) : FirstStartStep;
+
+    /// <summary>Store the list durably, then start the next round.</summary>
+    public sealed record Agree(IReadOnlyList<string> Peers) : FirstStartStep;
+
+    /// <summary>Start the next round.</summary>
+    public sealed record Repeat : FirstStartStep;
+
+    /// <summary>The last step: stop responding to peers, then join at one of these managers.</summary>
+    public sealed record Join(IReadOnlyList<PeerReply> Managers) : FirstStartStep;
+
+    /// <summary>The last step: stop responding to peers, then create the cluster.</summary>
+    public sealed record Create : FirstStartStep;
+}

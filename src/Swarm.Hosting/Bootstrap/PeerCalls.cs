@@ -1,0 +1,131 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// Requests and serves the state of peers. Both sides prove that they know the secret. Each proof contains the root certificate with which
+/// TLS verified the server, so a man in the middle cannot use it. Thread-safe.
+/// </summary>
+internal sealed class PeerCalls(string secret, IRpcTransport transport, CertificateIssuer issuer, TimeProvider time)
+{
+    private const byte Caller = 1;
+    private const byte Server = 2;
+    private const int KeyIterations = 100_000;
+    private const int MaxProblemLength = 300;
+    private const string OtherSecret = "it has another secret. Set the same SwarmNodeOptions.Secret on all machines";
+
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(10);
+
+    // Certificates are valid from one hour before they are issued. Nodes with larger differences would reject each other.
+    private static readonly TimeSpan MaxClockDifference = ClusterCa.Backdate / 2;
+
+    // A false server receives a proof, and can test guesses with it. The iterations make each guess expensive.
+    private readonly Lazy<byte[]> _key = new(
+        () => Rfc2898DeriveBytes.Pbkdf2(secret, "swarm.ext.v1.Formation"u8, KeyIterations, HashAlgorithmName.SHA256, SHA256.HashSizeInBytes));
+
+    /// <summary>Creates the service for other peers.</summary>
+    /// <param name="credentials">The credentials of the server.</param>
+    /// <param name="getState">Returns the state of this node, on any thread.</param>
+    public ServerServiceDefinition Serve(NodeCredentialsSource credentials, Func<PeerStateResponse> getState) =>
+        Formation.BindService(new FormationService(this, credentials, getState, time));
+
+    /// <summary>Requests the state of several peers at the same time.</summary>
+    /// <returns>One reply for each peer, in the same order.</returns>
+    public async Task<IReadOnlyList<PeerReply>> AskAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
+    {
+        Task<PeerReply>[] calls = [.. peers.Select(peer => AskAsync(peer, cancellationToken))];
+        var replies = new List<PeerReply>();
+        foreach (Task<PeerReply> call in calls)
+        {
+            replies.Add(await call);
+        }
+
+        cancellationToken.ThrowIfCancellationRequested();
+        return replies;
+    }
+
+    private async Task<PeerReply> AskAsync(string peer, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var call = new CallOptions(deadline: time.GetUtcNow().UtcDateTime + CallTimeout, cancellationToken: cancellationToken);
+            await using IRpcConnection unverified = Connect(RpcTrust.Unverified, peer);
+            ByteString root = (await new Formation.FormationClient(unverified.Invoker).GetRootAsync(new PeerRootRequest(), call)).Root;
+
+            ByteString nonce = ByteString.CopyFrom(issuer.CreateTokenSecret());
+            await using IRpcConnection verified = Connect(RpcTrust.RootOnly(root), peer);
+            PeerStateResponse state = await new Formation.FormationClient(verified.Invoker)
+                .GetStateAsync(new PeerStateRequest { Nonce = nonce, Proof = Prove(Caller, root, nonce) }, call);
+            if (!IsProof(state.Proof, Server, root, nonce))
+            {
+                return new PeerReply(peer, null, OtherSecret, IsMistake: true);
+            }
+
+            TimeSpan difference = (state.Time.ToDateTimeOffset() - time.GetUtcNow()).Duration();
+            return difference <= MaxClockDifference ? new PeerReply(peer, state) : new PeerReply(
+                peer, null, $"its clock differs from this clock by {difference.TotalMinutes:0} minutes. Correct the clocks", IsMistake: true);
+        }
+        catch (RpcException e)
+        {
+            return Explain(peer, RpcErrors.ToSwarmException(e));
+        }
+        catch (SwarmException e)
+        {
+            return Explain(peer, e);
+        }
+    }
+
+    // The text can come from a stranger.
+    private static PeerReply Explain(string peer, SwarmException error) => new(
+        peer,
+        null,
+        error.Code switch
+        {
+            SwarmErrorCode.PermissionDenied => OtherSecret,
+            SwarmErrorCode.Unimplemented => "it is becoming a manager, or it runs without SwarmNodeOptions.Peers",
+            SwarmErrorCode.DeadlineExceeded => "no response in time",
+            _ => error.Message[..Math.Min(error.Message.Length, MaxProblemLength)].ReplaceLineEndings(" ").TrimEnd('.'),
+        },
+        IsMistake: error.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unauthenticated);
+
+    private IRpcConnection Connect(RpcTrust trust, string peer) =>
+        transport.CreateConnector(trust).Connect(peer, SwarmRoleNames.CertificateAuthority);
+
+    private ByteString Prove(byte side, ByteString root, ByteString nonce)
+    {
+        byte[] message = [side, .. SHA256.HashData(root.Span), .. nonce.Span];
+        return ByteString.CopyFrom(HMACSHA256.HashData(_key.Value, message));
+    }
+
+    private bool IsProof(ByteString proof, byte side, ByteString root, ByteString nonce) =>
+        CryptographicOperations.FixedTimeEquals(proof.Span, Prove(side, root, nonce).Span);
+
+    private sealed class FormationService(PeerCalls calls, NodeCredentialsSource credentials, Func<PeerStateResponse> getState, TimeProvider time)
+        : Formation.FormationBase
+    {
+        public override Task<PeerRootResponse> GetRoot(PeerRootRequest request, ServerCallContext context) =>
+            Task.FromResult(new PeerRootResponse { Root = credentials.Current!.RootPem });
+
+        // The caller proves first. So a stranger who calls receives nothing with which to test guesses.
+        public override Task<PeerStateResponse> GetState(PeerStateRequest request, ServerCallContext context)
+        {
+            ByteString root = credentials.Current!.RootPem;
+            if (!calls.IsProof(request.Proof, Caller, root, request.Nonce))
+            {
+                throw new SwarmException(SwarmErrorCode.PermissionDenied, "the caller did not prove that it knows the secret");
+            }
+
+            PeerStateResponse state = getState().Clone();
+            (state.Proof, state.Time) = (calls.Prove(Server, root, request.Nonce), Timestamp.FromDateTimeOffset(time.GetUtcNow()));
+            return Task.FromResult(state);
+        }
+    }
+}

@@ -1,0 +1,255 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Hosting;
+
+/// <summary>
+/// The I/O adapter of <see cref="FirstStartMachine"/>. It lets a node with <see cref="SwarmNodeOptions.Peers"/> find its cluster. Used only in
+/// the node's mailbox.
+/// </summary>
+internal sealed class PeerFormation(NodeContext context, PeerList list)
+{
+    // A DNS name often has only the addresses of the machines that run. Two of them must not create a cluster while the third is off.
+    private const int MinDnsPeers = 3;
+
+    private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
+
+    private readonly PeerCalls _calls = new(context.Options.Secret!.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
+    private volatile PeerStateResponse _state = new();
+    private volatile string _waitReason = "";
+
+    /// <summary>Gets what the node waits for. Empty if it does not wait. Thread-safe.</summary>
+    public string WaitReason => _waitReason;
+
+    private SwarmNodeDependencies Dependencies => context.Dependencies;
+
+    /// <summary>Selects the addresses of a node that belongs to a cluster. Such a node also starts if it does not find its entry.</summary>
+    public async Task UseOwnAddressesAsync(CancellationToken cancellationToken)
+    {
+        WarnWithoutVolume();
+        if (await TryUseOwnAddressesAsync(cancellationToken) is null && !context.Options.HasListenPort)
+        {
+            int port = Dependencies.Identity.LoadPort();
+            UseAddresses($"0.0.0.0:{(port > 0 ? port : list.FirstPort)}", context.Options.Advertise);
+        }
+    }
+
+    /// <summary>Waits until this node has joined the cluster of its peers, or must create it.</summary>
+    /// <returns>The saved identity. Null if this node must create the cluster.</returns>
+    /// <exception cref="SwarmException">The node cannot listen or use its directory, or the time limit has passed.</exception>
+    public async Task<NodeCredentials?> JoinAsync(CancellationToken cancellationToken)
+    {
+        WarnWithoutVolume();
+        TimeSpan timeout = context.Options.ClusterTimeout;
+        using var limit = new CancellationTokenSource(timeout, context.Time);
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        try
+        {
+            string own = await WaitForOwnEntryAsync(linked.Token);
+            var delay = new GrowingDelay(context.Time, RoundDelay, MaxJoinDelay);
+            while (await AskUntilDecidedAsync(own, linked.Token) is FirstStartStep.Join join)
+            {
+                if (await TryJoinAsync(join.Managers, linked.Token) is { } joined)
+                {
+                    return joined;
+                }
+
+                await Task.Delay(delay.Next(), context.Time, linked.Token);
+            }
+
+            return null;
+        }
+        catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
+        {
+            throw new SwarmException(SwarmErrorCode.DeadlineExceeded, $"the node waited {timeout.TotalSeconds:0} s for its cluster: {_waitReason}");
+        }
+        finally
+        {
+            _waitReason = "";
+        }
+    }
+
+    /// <summary>Creates the service with which a manager gives the current join token to nodes that know the secret.</summary>
+    public ServerServiceDefinition Serve(SwarmManager manager)
+    {
+        NodeCredentialsSource credentials = context.Credentials;
+        return _calls.Serve(credentials, () => new PeerStateResponse
+        {
+            ClusterId = credentials.Current!.Organization,
+            JoinToken = manager.Writer.Committed.All<Cluster>().FirstOrDefault()?.RootCa?.JoinTokens?.Worker ?? "",
+        });
+    }
+
+    /// <summary>Logs each peer that is a manager of another cluster. This happens if machines ran alone before they got their peers.</summary>
+    /// <param name="stopping">Cancelled when the manager part stops.</param>
+    public async Task ReportOtherClustersAsync(CancellationToken stopping)
+    {
+        string own = context.Current.Organization;
+        try
+        {
+            foreach (PeerReply reply in await _calls.AskAsync(await list.GetManagersAsync(stopping), stopping))
+            {
+                if (reply.State is { ClusterId: { Length: > 0 } other } && other != own)
+                {
+                    HostingLog.PeerInOtherCluster(context.Logger, reply.Address, other, own);
+                }
+            }
+        }
+        catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+        {
+            // The manager part is stopping.
+        }
+    }
+
+    private async Task<string> WaitForOwnEntryAsync(CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            if (await TryUseOwnAddressesAsync(cancellationToken) is { } own)
+            {
+                return own;
+            }
+
+            IReadOnlyList<string> all = await list.GetAllAsync(cancellationToken);
+            Report(
+                all.Count == 0 ? $"the DNS name {list.DnsName} has no address. Check SwarmNodeOptions.Peers"
+                    : $"none of the peers {string.Join(", ", all)} is this machine, '{context.Options.NodeName}'. "
+                        + "Add it to SwarmNodeOptions.Peers, or set Advertise to its entry",
+                isMistake: true);
+            await Task.Delay(RoundDelay, context.Time, cancellationToken);
+        }
+    }
+
+    private async Task<string?> TryUseOwnAddressesAsync(CancellationToken cancellationToken)
+    {
+        if (await list.FindOwnAsync(context.Options, cancellationToken) is not { } own)
+        {
+            return null;
+        }
+
+        UseAddresses(own.Listen, own.Advertise);
+        int port = RpcAddress.ParseListen(own.Listen).Port;
+        if (port != Dependencies.Identity.LoadPort())
+        {
+            Dependencies.Identity.SavePort(port);
+        }
+
+        return own.Entry;
+    }
+
+    private void UseAddresses(string listen, string advertise)
+    {
+        SwarmNodeOptions options = context.Options.Copy();
+        (options.Listen, options.Advertise) = (listen, advertise);
+        context.Options = options;
+    }
+
+    // The server stops before the node enters a cluster. So a response always means that the node has no cluster.
+    private async Task<FirstStartStep> AskUntilDecidedAsync(string own, CancellationToken cancellationToken)
+    {
+        // A node without an identity knows no managers. So their place in the store is free for the agreed list.
+        var machine = new FirstStartMachine(Dependencies.Ids.NewId(), own, Dependencies.Identity.LoadManagers());
+        IReadOnlyList<string> found = await list.GetAllAsync(cancellationToken);
+        machine.BeginRound(found);
+        _state = machine.State;
+        await using IAsyncDisposable server = await ServeAsync(cancellationToken);
+        while (true)
+        {
+            IReadOnlyList<PeerReply> replies = await _calls.AskAsync(machine.BeginRound(found), cancellationToken);
+            FirstStartStep step = list.DnsName is { } name && found.Count < MinDnsPeers && !replies.Any(static r => r.State?.ClusterId.Length > 0)
+                ? new FirstStartStep.Wait(
+                    $"a new cluster needs {MinDnsPeers} addresses of the DNS name {name}, but it has {found.Count}. "
+                        + "Start more machines, or list them in SwarmNodeOptions.Peers. One machine alone needs neither Peers nor Secret")
+                : machine.EndRound(replies);
+            switch (step)
+            {
+                case FirstStartStep.Join or FirstStartStep.Create:
+                    return step;
+                case FirstStartStep.Agree agree:
+                    Dependencies.Identity.SaveManagers(agree.Peers);
+                    break;
+            }
+
+            _state = machine.State;
+            if (step is FirstStartStep.Wait wait)
+            {
+                Report(wait.Reason, wait.IsMistake);
+                await Task.Delay(RoundDelay, context.Time, cancellationToken);
+                found = await list.GetAllAsync(cancellationToken);
+            }
+        }
+    }
+
+    // TLS needs a certificate. It has a random key, and has no meaning in the cluster.
+    private Task<IAsyncDisposable> ServeAsync(CancellationToken cancellationToken)
+    {
+        DateTimeOffset now = context.Time.GetUtcNow();
+        string id = Dependencies.Ids.NewId();
+        var credentials = new NodeCredentialsSource(
+            ClusterCa.Create(Dependencies.Issuer, now).IssueCredentials(id, NodeRole.Manager, id, TemporaryValidity, now));
+        var options = new RpcServerOptions
+        {
+            RemoteAddress = context.Options.Listen,
+            RemoteAddressSetting = "port in SwarmNodeOptions.Peers",
+            RemoteApiName = "temporary API for the peers",
+            RemoteServices = [_calls.Serve(credentials, () => _state)],
+            Time = context.Time,
+        };
+        return Dependencies.Transport.ServeAsync(options, credentials, cancellationToken);
+    }
+
+    private async Task<NodeCredentials?> TryJoinAsync(IReadOnlyList<PeerReply> managers, CancellationToken cancellationToken)
+    {
+        var join = new JoinOptions
+        {
+            Token = JoinToken.Parse(managers[0].State!.JoinToken),
+            Availability = context.Options.Availability,
+            MaxTries = Math.Max(2, managers.Count),
+            RetryDelay = RoundDelay,
+        };
+        try
+        {
+            return await context.JoinAsync([.. managers.Select(static m => m.Address)], join, cancellationToken);
+        }
+        catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
+        {
+            Report($"the cluster exists, but the node cannot join yet: {e.Message}", isMistake: false);
+            return null;
+        }
+    }
+
+    private void Report(string reason, bool isMistake)
+    {
+        if (reason == _waitReason)
+        {
+            return;
+        }
+
+        _waitReason = reason;
+        if (isMistake)
+        {
+            HostingLog.PeersDoNotMatch(context.Logger, reason);
+        }
+        else
+        {
+            HostingLog.WaitsForPeers(context.Logger, reason);
+        }
+    }
+
+    private void WarnWithoutVolume()
+    {
+        if (Dependencies.Identity is NodeStateDirectory directory && ContainerStorage.IsTemporary(directory.Path))
+        {
+            HostingLog.NoVolume(context.Logger, directory.Path);
+        }
+    }
+}

@@ -1,0 +1,177 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.NetworkInformation;
+using System.Net.Sockets;
+using Swarm.Core;
+using Swarm.Rpc;
+
+namespace Swarm.Hosting;
+
+/// <summary>Resolves <see cref="SwarmNodeOptions.Peers"/>, and finds the entry of this node. Thread-safe.</summary>
+/// <param name="peers">The valid value of the option.</param>
+/// <param name="resolve">Resolves a name.</param>
+/// <param name="time">The clock for the time limit of a name.</param>
+internal sealed class PeerList(IReadOnlyList<string> peers, Func<string, CancellationToken, Task<IPAddress[]>> resolve, TimeProvider time)
+    : IManagerDiscovery
+{
+    private const int DefaultPort = 4242;
+    private static readonly TimeSpan ResolveTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly string[] _entries = [.. peers.Select(Normalize).Order(StringComparer.Ordinal)];
+    private volatile string _own = "";
+
+    /// <summary>Gets the DNS name whose addresses are the peers. Null if the option lists the peers.</summary>
+    public string? DnsName => _entries is [var only] ? HostOf(only) : null;
+
+    /// <summary>Gets the port of the first entry.</summary>
+    public int FirstPort => PortOf(_entries[0]);
+
+    /// <summary>Validates the value of the option.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the value is not valid.</exception>
+    public static void Validate(IReadOnlyList<string> peers)
+    {
+        string[] entries = [.. peers.Select(Normalize)];
+        string? problem = entries.Length > SwarmNodeOptions.MaxManagers ? $"has more than {SwarmNodeOptions.MaxManagers} entries. Remove some"
+            : entries.GroupBy(static e => e).FirstOrDefault(static g => g.Count() > 1) is { } twice ? $"contains {twice.Key} twice. Remove one"
+            : entries is [var only] && FindLiteral(only) is not null
+                ? $"contains only {only}. List all machines. One machine alone needs neither Peers nor Secret"
+            : null;
+        if (problem is not null)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"SwarmNodeOptions.Peers {problem}.");
+        }
+    }
+
+    /// <summary>Gets all peers as HOST:PORT, sorted. Empty if the DNS name has no address now.</summary>
+    public async Task<IReadOnlyList<string>> GetAllAsync(CancellationToken cancellationToken) => DnsName is null ? _entries :
+    [
+        .. (await ResolveAsync(_entries[0], cancellationToken))
+            .Select(address => new IPEndPoint(address, FirstPort).ToString())
+            .Distinct()
+            .Order(StringComparer.Ordinal)
+            .Take(SwarmNodeOptions.MaxManagers),
+    ];
+
+    /// <summary>Gets the other peers. Each of them can be a manager.</summary>
+    public async ValueTask<IReadOnlyList<string>> GetManagersAsync(CancellationToken cancellationToken = default) =>
+        [.. (await GetAllAsync(cancellationToken)).Where(peer => peer != _own)];
+
+    /// <summary>Finds the entry of this node, and the addresses that follow from it. Addresses in the options have priority.</summary>
+    /// <returns>Null if no entry belongs to this machine now.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: several entries belong to this machine.</exception>
+    public async Task<OwnPeer?> FindOwnAsync(SwarmNodeOptions options, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<string> all = await GetAllAsync(cancellationToken);
+        Task<IPAddress[]>[] resolving = [.. all.Select(peer => ResolveAsync(peer, cancellationToken))];
+        var found = new List<(string Entry, IPAddress[] Addresses)>();
+        for (int i = 0; i < resolving.Length; i++)
+        {
+            found.Add((all[i], await resolving[i]));
+        }
+
+        Lazy<IPAddress[]> local = new(static () =>
+            [.. NetworkInterface.GetAllNetworkInterfaces().SelectMany(static i => i.GetIPProperties().UnicastAddresses).Select(static a => a.Address)]);
+        (string Entry, IPAddress[] Addresses)[] own = [.. found.Where(peer => IsOwn(peer.Entry, peer.Addresses, options, local))];
+        if (own.Length > 1)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.InvalidArgument,
+                $"several entries of SwarmNodeOptions.Peers belong to this machine: {string.Join(", ", own.Select(static o => o.Entry))}. "
+                    + "Give each program its own StateDirectory, and set Listen to the IP address and the port of its entry.");
+        }
+
+        if (own is not [var (entry, addresses)])
+        {
+            return null;
+        }
+
+        _own = entry;
+        int port = PortOf(entry);
+        string listen = options.HasListenPort ? options.Listen
+            : options.Advertise.Length == 0 && FindLiteral(entry) is { } literal ? new IPEndPoint(literal, port).ToString()
+            : addresses is [{ AddressFamily: AddressFamily.InterNetworkV6 }, ..] ? $"[::]:{port}"
+            : $"0.0.0.0:{port}";
+        if (options.Advertise.Length > 0 || !NodeAddresses.IsWildcard(RpcAddress.ParseListen(listen).Address))
+        {
+            return new OwnPeer(entry, listen, options.Advertise);
+        }
+
+        // Clients of tasks need an IP address. Many systems resolve their own name to a loopback address, which other machines cannot use.
+        IPAddress? advertised = FindLiteral(entry)
+            ?? Array.Find(addresses, a => !IPAddress.IsLoopback(a) && local.Value.Contains(a))
+            ?? found.Where(peer => peer.Entry != entry).SelectMany(static peer => peer.Addresses).Select(FindSource).OfType<IPAddress>().FirstOrDefault();
+        return new OwnPeer(entry, listen, advertised is null ? "" : new IPEndPoint(advertised, port).ToString());
+    }
+
+    private static bool IsOwn(string entry, IPAddress[] addresses, SwarmNodeOptions options, Lazy<IPAddress[]> local)
+    {
+        string configured = options.Advertise.Length > 0 ? options.Advertise : options.HasListenPort ? options.Listen : "";
+        if (configured.Length > 0 && PortOf(configured) != PortOf(entry))
+        {
+            return false;
+        }
+
+        return string.Equals(configured, entry, StringComparison.OrdinalIgnoreCase)
+            || string.Equals(HostOf(entry), options.NodeName, StringComparison.OrdinalIgnoreCase)
+            || (configured.Length > 0 && FindLiteral(configured) is { } address && !NodeAddresses.IsWildcard(address)
+                ? addresses.Contains(address)
+                : addresses.Any(a => IPAddress.IsLoopback(a) || local.Value.Contains(a)));
+    }
+
+    // Gets the address with which this machine reaches another machine. This sends no packet.
+    private static IPAddress? FindSource(IPAddress peer)
+    {
+        try
+        {
+            using var socket = new Socket(peer.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
+            socket.Connect(peer, DefaultPort);
+            return (socket.LocalEndPoint as IPEndPoint)?.Address;
+        }
+        catch (SocketException)
+        {
+            return null;
+        }
+    }
+
+    private static string Normalize(string? peer)
+    {
+        string text = (peer ?? "").Trim().ToLowerInvariant();
+        if (IPEndPoint.TryParse(text, out IPEndPoint? ip))
+        {
+            return new IPEndPoint(ip.Address, ip.Port == 0 ? DefaultPort : ip.Port).ToString();
+        }
+
+        string entry = text.Contains(':', StringComparison.Ordinal) ? text : $"{text}:{DefaultPort}";
+        NodeAddresses.RequireHostAndPort(entry, "SwarmNodeOptions.Peers");
+        return Uri.CheckHostName(HostOf(entry)) == UriHostNameType.Dns && PortOf(entry) > 0 ? entry : throw new SwarmException(
+            SwarmErrorCode.InvalidArgument, $"'{peer}' in SwarmNodeOptions.Peers is not valid. Use one HOST or HOST:PORT in each entry.");
+    }
+
+    private static string HostOf(string entry) => entry[..entry.LastIndexOf(':')];
+
+    private static int PortOf(string entry) => int.Parse(entry.AsSpan(entry.LastIndexOf(':') + 1), provider: null);
+
+    private static IPAddress? FindLiteral(string entry) =>
+        HostOf(entry) == "localhost" ? IPAddress.Loopback : IPEndPoint.TryParse(entry, out IPEndPoint? ip) ? ip.Address : null;
+
+    // A machine with both kinds of addresses must count once. So IPv6 addresses count only if there are no others.
+    private async Task<IPAddress[]> ResolveAsync(string entry, CancellationToken cancellationToken)
+    {
+        try
+        {
+            IPAddress[] all = FindLiteral(entry) is { } literal ? [literal]
+                : await resolve(HostOf(entry), cancellationToken).WaitAsync(ResolveTimeout, time, cancellationToken);
+            return Array.FindAll(all, static a => a.AddressFamily == AddressFamily.InterNetwork) is { Length: > 0 } preferred ? preferred : all;
+        }
+        catch (Exception e) when (e is SocketException or TimeoutException)
+        {
+            return [];
+        }
+    }
+}
+
+/// <summary>The entry of this node in <see cref="SwarmNodeOptions.Peers"/>.</summary>
+/// <param name="Entry">The entry, as HOST:PORT.</param>
+/// <param name="Listen">The value for <see cref="SwarmNodeOptions.Listen"/>.</param>
+/// <param name="Advertise">The value for <see cref="SwarmNodeOptions.Advertise"/>.</param>
+internal sealed record OwnPeer(string Entry, string Listen, string Advertise);

@@ -1,0 +1,46 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+
+namespace Swarm.Hosting.Tests;
+
+public sealed class FirstStartMachineTests
+{
+    private static readonly string[] Peers = ["a", "b"];
+
+    [Fact]
+    public void Creator_PeerHasANewIdInTheSecondRound_NeedsAThirdRound()
+    {
+        var machine = new FirstStartMachine("own", "a", Peers);
+
+        Assert.IsType<FirstStartStep.Repeat>(Round(machine, Empty("b", id: "1", creator: "own")));
+        Assert.IsType<FirstStartStep.Repeat>(Round(machine, Empty("b", id: "2", creator: "own")));
+        Assert.IsType<FirstStartStep.Create>(Round(machine, Empty("b", id: "2", creator: "own")));
+    }
+
+    [Fact]
+    public void Creator_PeerConfirmsAnotherMachineWithTheSameEntry_Waits() =>
+        Assert.IsType<FirstStartStep.Wait>(Round(new FirstStartMachine("own", "a", Peers), Empty("b", id: "1", creator: "other")));
+
+    [Fact]
+    public void Node_AnotherPeerRespondsAtAnOldAddress_SaysSo() => Assert.Contains(
+        "b: the node c responds at this address",
+        Assert.IsType<FirstStartStep.Wait>(Round(new FirstStartMachine("own", "a", []), Empty("c", id: "1", creator: ""))).Reason,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void Node_ManagersOfTwoClustersRespond_JoinsNone()
+    {
+        var machine = new FirstStartMachine("own", "a", []);
+        IReadOnlyList<string> others = machine.BeginRound(["a", "b", "c"]);
+
+        FirstStartStep step = machine.EndRound([.. others.Select(static p => new PeerReply(p, new() { ClusterId = $"{p}1", JoinToken = "t" }))]);
+
+        Assert.Contains("different clusters: b to b1, c to c1", Assert.IsType<FirstStartStep.Wait>(step).Reason, StringComparison.Ordinal);
+    }
+
+    private static PeerStateResponse Empty(string address, string id, string creator) =>
+        new() { Id = id, Address = address, Peers = { Peers }, CreatorId = creator };
+
+    private static FirstStartStep Round(FirstStartMachine machine, PeerStateResponse state) =>
+        machine.EndRound([new PeerReply(Assert.Single(machine.BeginRound(Peers)), state)]);
+}

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Security;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Attacks the proof of the secret.</summary>
+public sealed class PeerCallsTests
+{
+    private readonly NodeCredentialsSource _manager = CreateCredentials();
+    private readonly NodeCredentialsSource _attacker = CreateCredentials();
+    private readonly Mailbox _mailbox = new ThreadPoolMailboxFactory().Create("test");
+    private readonly InMemoryHost _host;
+    private readonly PeerCalls _calls;
+
+    public PeerCallsTests()
+    {
+        _host = new InMemoryNetwork().AddHost("host", _mailbox);
+        _calls = new PeerCalls(PeersTests.Secret, _host, OperatingSystemCertificateIssuer.Instance, TimeProvider.System);
+    }
+
+    [Theory]
+    [InlineData("relays with its own root", "another secret", 1)]
+    [InlineData("relays with the real root", "trust", 0)]
+    [InlineData("returns the proof of the caller", "another secret", 1)]
+    public async Task ManInTheMiddle_IsRejected_AndReceivesNoToken(string attack, string problem, int proofs)
+    {
+        await using IAsyncDisposable real = _host.Listen("real:1", [_calls.Serve(_manager, static () => new() { JoinToken = "token" })], _manager, _mailbox);
+        await using IRpcConnection onward = _host.CreateConnector(RpcTrust.Unverified).Connect("real:1", SwarmRoleNames.CertificateAuthority);
+        var middle = new Middle(
+            (attack == "relays with the real root" ? _manager : _attacker).Current!.RootPem,
+            attack.StartsWith("relays", StringComparison.Ordinal) ? new Formation.FormationClient(onward.Invoker) : null);
+        await using IAsyncDisposable listener = _host.Listen("middle:1", [Formation.BindService(middle)], _attacker, _mailbox);
+
+        IReadOnlyList<PeerReply> replies = await _calls.AskAsync(["real:1", "middle:1"], TestContext.Current.CancellationToken);
+
+        Assert.Equal("token", replies[0].State?.JoinToken);
+        Assert.Null(replies[1].State);
+        Assert.Contains(problem, replies[1].Problem, StringComparison.Ordinal);
+        Assert.Equal((proofs, null), (middle.Proofs, middle.Received));
+    }
+
+    private static NodeCredentialsSource CreateCredentials() => new(ClusterCa.Create(OperatingSystemCertificateIssuer.Instance, DateTimeOffset.UtcNow)
+        .IssueCredentials("node", NodeRole.Manager, "cluster", TimeSpan.FromDays(1), DateTimeOffset.UtcNow));
+
+    private sealed class Middle(ByteString root, Formation.FormationClient? real) : Formation.FormationBase
+    {
+        public int Proofs { get; private set; }
+
+        public PeerStateResponse? Received { get; private set; }
+
+        public override Task<PeerRootResponse> GetRoot(PeerRootRequest request, ServerCallContext context) =>
+            Task.FromResult(new PeerRootResponse { Root = root });
+
+        public override async Task<PeerStateResponse> GetState(PeerStateRequest request, ServerCallContext context)
+        {
+            Proofs++;
+            return real is null
+                ? new PeerStateResponse { Proof = request.Proof, Time = Timestamp.FromDateTime(DateTime.UtcNow), JoinToken = "false" }
+                : Received = await real.GetStateAsync(request);
+        }
+    }
+}

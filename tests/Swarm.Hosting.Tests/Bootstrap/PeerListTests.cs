@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using Swarm.Core;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Tests the options of peers, and how a node finds its own entry. No machine has an address of 192.0.2.0/24 (RFC 5737).</summary>
+public sealed class PeerListTests
+{
+    [Theory]
+    [InlineData("10.0.0.1", PeersTests.Secret, "", "contains only 10.0.0.1:4242. List all machines")]
+    [InlineData("a A:4242", PeersTests.Secret, "", "contains a:4242 twice")]
+    [InlineData("a,b", PeersTests.Secret, "", "'a,b' in SwarmNodeOptions.Peers is not valid")]
+    [InlineData("a b:port", PeersTests.Secret, "", "'b:port' is not an address of the form HOST:PORT (SwarmNodeOptions.Peers)")]
+    [InlineData("a b", null, "", "openssl rand -hex 32")]
+    [InlineData("a b", "only 31 characters, one missing", "", "at least 32 characters")]
+    [InlineData("a b", PeersTests.Secret, "cluster.join", "Peers replaces JoinFile")]
+    public void Options_NotValid_SayWhatToDo(string peers, string? secret, string joinFile, string words)
+    {
+        var options = new SwarmNodeOptions { Peers = peers.Split(' '), Secret = secret, JoinFile = joinFile };
+
+        Assert.Contains(words, Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("192.0.2.201 127.0.0.1:5000", "x", "", "", "127.0.0.1:5000 127.0.0.1:5000 ")]
+    [InlineData("localhost:5000 localhost:5001", "x", "127.0.0.1:5001", "", "localhost:5001 127.0.0.1:5001 ")]
+    [InlineData("Unknown:5000 nowhere", "unknown", "", "", "unknown:5000 0.0.0.0:5000 ")]
+    [InlineData("self nowhere", "x", "", "", "self:4242 0.0.0.0:4242 ")]
+    [InlineData("far nowhere", "x", "", "192.0.2.201:4242", "far:4242 0.0.0.0:4242 192.0.2.201:4242")]
+    [InlineData("all:5000", "x", "", "", "127.0.0.1:5000 127.0.0.1:5000 ")]
+    [InlineData("far nowhere", "x", "", "", null)]
+    public async Task FindOwn_ByNameOrAddress_SelectsTheAddresses(string peers, string host, string listen, string advertise, string? expected)
+    {
+        var options = new SwarmNodeOptions { Hostname = host, Advertise = advertise };
+        options.Listen = listen.Length > 0 ? listen : options.Listen;
+
+        OwnPeer? own = await Create(peers).FindOwnAsync(options, TestContext.Current.CancellationToken);
+
+        Assert.Equal(expected, own is null ? null : $"{own.Entry} {own.Listen} {own.Advertise}");
+    }
+
+    [Fact]
+    public async Task FindOwn_SeveralEntriesOfThisMachine_SaysHowToSelectOne()
+    {
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(
+            () => Create("127.0.0.1:5000 127.0.0.1:5001").FindOwnAsync(new SwarmNodeOptions(), TestContext.Current.CancellationToken));
+
+        Assert.Contains("set Listen to the IP address and the port of its entry", e.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task GetAll_NameWithBothKindsOfAddresses_CountsEachMachineOnce() =>
+        Assert.Equal(["127.0.0.1:4242", "192.0.2.201:4242"], await Create("all").GetAllAsync(TestContext.Current.CancellationToken));
+
+    [Theory]
+    [InlineData("/root/app", true)]
+    [InlineData("/data", false)]
+    [InlineData("/data/node", false)]
+    [InlineData("/database", true)]
+    [InlineData("/data/memory/node", true)]
+    [InlineData("/my data/node", false)]
+    public void StateDirectory_InAContainer_IsTemporaryWithoutAVolume(string directory, bool isTemporary) => Assert.Equal(
+        isTemporary,
+        ContainerStorage.IsTemporary(
+            directory, ["overlay / overlay rw 0 0", "tmpfs /data/memory tmpfs rw 0 0", "/dev/a /data ext4 rw 0 0", @"/dev/b /my\040data xfs rw 0 0"]));
+
+    private static PeerList Create(string peers) => new(peers.Split(' '), Resolve, TimeProvider.System);
+
+    private static Task<IPAddress[]> Resolve(string name, CancellationToken cancellationToken) => Task.FromResult(Array.ConvertAll(
+        name switch
+        {
+            "self" => new[] { "127.0.1.1" },
+            "far" => ["192.0.2.201"],
+            "all" => ["192.0.2.201", "2001:db8::1", "127.0.0.1"],
+            _ => throw new SocketException((int)SocketError.HostNotFound),
+        },
+        IPAddress.Parse));
+}
