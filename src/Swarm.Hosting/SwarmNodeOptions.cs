@@ -100,6 +100,14 @@ public sealed class SwarmNodeOptions
     /// </value>
     public string Listen { get; set; } = "127.0.0.1:0";
 
+    /// <summary>
+    /// Gets or sets the number of managers that the cluster keeps. The leader promotes nodes up to this number, on different machines if
+    /// possible. It keeps an odd number, and replaces a manager that is not reachable for 5 min. Set the same value on all nodes.
+    /// </summary>
+    /// <value>1, 3, 5 or 7. Default: null. Then this node changes no roles by itself, and only an operator can promote it.</value>
+    /// <remarks>Each node that can join the cluster can then become a manager. So protect the token for workers like the token for managers.</remarks>
+    public int? Managers { get; set; }
+
     /// <summary>Gets or sets the path of the control socket of a manager. Empty: no socket. A worker has no control socket.</summary>
     /// <value>Default: empty. At most <see cref="MaxSocketPath"/> bytes.</value>
     public string ListenControlApi { get; set; } = "";
@@ -266,6 +274,9 @@ public sealed class SwarmNodeOptions
             _ = Security.UnlockKey.Parse(UnlockKey);
         }
 
+        Require(
+            Managers is null or 1 or 3 or 5 or 7,
+            $"SwarmNodeOptions.Managers is {Managers}. Set it to 1, 3, 5 or 7. With 3 managers, one can fail. With 5 managers, two can fail.");
         _ = NodeResourceText.Parse(GenericResources);
         AddressPoolRules.Validate(AddressPools, SubnetSize);
         DataPath.ValidatePort(DataPathPort);

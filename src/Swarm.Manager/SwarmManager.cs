@@ -92,6 +92,11 @@ public sealed class SwarmManager : IAsyncDisposable
         _networks = _parts.Add(new NetworksService(Writer, _dispatcher, options.NetworkStreams, Box("networks"), Log<NetworksService>()));
         _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
         _group.OnFailure(watch.End);
+        if (options.Managers is { } managers && _group.CanChange)
+        {
+            _parts.Add(new ManagerKeeper(managers, nodeId, Writer, ManagerStatuses, issuer, Box("manager-keeper"), Log<SwarmManager>()));
+        }
+
         foreach (Func<IReactor> create in options.Reactors)
         {
             _parts.Add(new ReactorRunner(create, Writer, Box("reactor"), Log<SwarmManager>()));

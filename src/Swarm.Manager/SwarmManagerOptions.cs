@@ -22,6 +22,9 @@ public sealed class SwarmManagerOptions
     /// <summary>Options for the streams on which nodes receive the content of their networks.</summary>
     internal NetworkStreamOptions NetworkStreams { get; set; } = new();
 
+    /// <summary>The number of managers that this manager keeps while it is the leader. It is odd. Default: null, so no role changes.</summary>
+    internal int? Managers { get; set; }
+
     /// <summary>Options for the certificate service.</summary>
     internal CaOptions Ca { get; set; } = new();
 

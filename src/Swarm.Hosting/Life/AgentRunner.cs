@@ -5,6 +5,7 @@ using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration;
 using Swarm.Rpc;
 using Swarm.Specs;
@@ -191,6 +192,12 @@ internal sealed class AgentRunner(
             // The agent of a manager connects to the manager on its own machine, often with a loopback address. Other nodes cannot send
             // traffic between tasks there.
             options.EngineLabels[DataPath.AddressLabel] = own;
+        }
+
+        options.EngineLabels.Remove(ManagerSite.Label);
+        if (context.Options.Managers is not null && context.Dependencies.ManagerState is not null)
+        {
+            options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Options.Advertise, context.Options.Listen);
         }
 
         options.Hostname = context.Options.NodeName;

@@ -66,6 +66,7 @@ internal sealed class ManagerRunner(
     {
         address.Select();
         Dependencies.Manager.AdvertiseAddress = address.Advertised;
+        Dependencies.Manager.Managers = context.Options.Managers;
         StartedManager part = Dependencies.ManagerState is null ? CreateInMemory(bootstrap!)
             : CreateReplicated(bootstrap, isNewCluster ? _logs.Create() : await OpenLogAsync(stopping, cancellationToken), stopping);
         _part = part;

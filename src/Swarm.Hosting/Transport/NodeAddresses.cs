@@ -17,13 +17,7 @@ internal static class NodeAddresses
     /// </summary>
     public static string GetAdvertisedAddress(string advertise, string listen)
     {
-        if (advertise.Length > 0)
-        {
-            return advertise;
-        }
-
-        IPEndPoint endpoint = RpcAddress.ParseListen(listen);
-        if (endpoint.Port == 0)
+        if (advertise.Length == 0 && RpcAddress.ParseListen(listen).Port == 0)
         {
             throw new SwarmException(
                 SwarmErrorCode.InvalidArgument,
@@ -31,6 +25,18 @@ internal static class NodeAddresses
                     + "Set a port in --listen-remote-api (in C#: SwarmNodeOptions.Listen).");
         }
 
+        return GetOfferedAddress(advertise, listen);
+    }
+
+    /// <summary>Gets the address that a node would advertise as a manager. The port is 0 if the node selects it later.</summary>
+    public static string GetOfferedAddress(string advertise, string listen)
+    {
+        if (advertise.Length > 0)
+        {
+            return advertise;
+        }
+
+        IPEndPoint endpoint = RpcAddress.ParseListen(listen);
         return IsWildcard(endpoint.Address) ? new IPEndPoint(FirstAddress(endpoint.AddressFamily), endpoint.Port).ToString() : endpoint.ToString();
     }
 

@@ -62,6 +62,22 @@ internal static partial class ConsensusLog
             + "If its state directory is lost, run 'swarmctl node rm {Former}'")]
     public static partial void ManagerReplaced(ILogger logger, string nodeId, string address, string former);
 
+    [LoggerMessage(EventId = 220, Level = LogLevel.Information, Message = "Node {NodeId} ({Hostname}) becomes a manager: {Reason}")]
+    public static partial void NodePromoted(ILogger logger, string nodeId, string hostname, string reason);
+
+    [LoggerMessage(EventId = 221, Level = LogLevel.Warning, Message = "Node {NodeId} ({Hostname}) becomes a worker: {Reason}")]
+    public static partial void NodeDemoted(ILogger logger, string nodeId, string hostname, string reason);
+
+    [LoggerMessage(EventId = 222, Level = LogLevel.Warning, Message = "Node {NodeId} ({Hostname}) was removed: {Reason}")]
+    public static partial void FormerNodeRemoved(ILogger logger, string nodeId, string hostname, string reason);
+
+    [LoggerMessage(
+        EventId = 223,
+        Level = LogLevel.Information,
+        Message = "The nodes are enough for {Count} of {Wanted} managers. For more managers, start more nodes with SwarmNodeOptions.Managers "
+            + "and with a Listen address that the managers can reach")]
+    public static partial void TooFewManagers(ILogger logger, int count, int wanted);
+
     [LoggerMessage(EventId = 214, Level = LogLevel.Debug, Message = "The addresses of other managers cannot be read now: {Reason}")]
     public static partial void ManagersNotFound(ILogger logger, string reason);
 

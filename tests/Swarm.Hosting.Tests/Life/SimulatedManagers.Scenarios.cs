@@ -51,6 +51,32 @@ internal sealed partial class SimulatedManagers
         return seen;
     }
 
+    /// <summary>Runs until a condition is true. It is checked ten times in each simulated second.</summary>
+    /// <returns>The simulated time that has passed.</returns>
+    public TimeSpan RunUntil(Func<bool> condition)
+    {
+        DateTimeOffset start = _loop.Now;
+        while (!condition())
+        {
+            _loop.RunFor(_loop.Now - start < Limit ? CheckInterval / 10 : throw new TimeoutException($"the condition stays false\n{History}"));
+        }
+
+        return _loop.Now - start;
+    }
+
+    /// <summary>Lets simulated time pass.</summary>
+    public void RunFor(TimeSpan time) => _loop.RunFor(time);
+
+    /// <summary>Deletes the state directory of a node. The machine starts again, and joins as a worker. The operator does nothing else.</summary>
+    public void JoinAsWorkerAfterLoss(SimulatedNode node)
+    {
+        TurnOff(node, isNoticed: true);
+        node.Place.Erase();
+        Start(node);
+        node.Id = "";
+        _operator.SetRole(node, NodeRole.Worker);
+    }
+
     /// <summary>Makes all nodes managers.</summary>
     public void PromoteAll()
     {

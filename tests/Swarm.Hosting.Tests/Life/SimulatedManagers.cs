@@ -35,7 +35,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     private readonly bool _hasNameService;
     private readonly bool _keepsLogs;
 
-    /// <summary>Creates a cluster. Call <see cref="Start"/> to start its nodes.</summary>
+    /// <summary>Creates a cluster. Call <see cref="Start()"/> to start its nodes.</summary>
     /// <param name="seed">The seed of all random choices.</param>
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="hasNameService">True if each node always finds the current addresses of all nodes.</param>
@@ -71,6 +71,13 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     /// <summary>Starts all nodes. The first node creates the cluster, and the others join it as workers.</summary>
     public void Start()
     {
+        CreateCluster();
+        Settle(TimeSpan.Zero);
+    }
+
+    /// <summary>Starts all nodes like <see cref="Start()"/>, but does not wait until they have joined.</summary>
+    public void CreateCluster()
+    {
         foreach (SimulatedNode node in Nodes)
         {
             Start(node);
@@ -90,8 +97,6 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         {
             _operator.SetRole(node, NodeRole.Worker);
         }
-
-        Settle(TimeSpan.Zero);
     }
 
     /// <summary>Executes one command or fault, and lets some time pass.</summary>
@@ -244,7 +249,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
                 && group.Voters.Count(id => id != own && !_lost.Contains(id)) > managers / 2);
     }
 
-    private void TurnOff(SimulatedNode node, bool isNoticed)
+    /// <summary>Crashes the machine of a node. It stays off.</summary>
+    public void TurnOff(SimulatedNode node, bool isNoticed)
     {
         if (node.IsOff)
         {
@@ -274,7 +280,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         SimulatedHost host = _loop.AddHost(node.Name);
         node.Host = host;
         node.Node = new SwarmNode(
-            new SwarmNodeOptions { Hostname = node.Name, Listen = node.Place.Address, IsClusterOptional = true },
+            new SwarmNodeOptions { Hostname = node.Name, Listen = node.Place.Address, IsClusterOptional = true, Managers = node.Managers },
             new SwarmNodeDependencies
             {
                 Executors = [new InProcessExecutor(host)],

@@ -13,6 +13,9 @@ internal sealed class SimulatedNode(int number)
 
     public string Name => Place.Name;
 
+    /// <summary>Gets or sets <see cref="SwarmNodeOptions.Managers"/> for the next start.</summary>
+    public int? Managers { get; set; }
+
     /// <summary>Gets or sets the machine since the last start.</summary>
     public SimulatedHost Host { get; set; } = null!;
 

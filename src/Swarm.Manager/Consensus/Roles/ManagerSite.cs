@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Swarm.Api.Objects;
+using Swarm.Core;
+
+namespace Swarm.Manager;
+
+/// <summary>The machine and the zone of a manager, or of a node that can become a manager.</summary>
+/// <param name="node">The node.</param>
+/// <param name="address">The address of its manager, as HOST:PORT.</param>
+internal sealed class ManagerSite(Node node, string address)
+{
+    /// <summary>
+    /// The engine label of a node that the leader may promote by itself. The value is the address that the node would advertise as a
+    /// manager. Its port is 0 if the node selects a port later.
+    /// </summary>
+    public const string Label = "swarm.ext.v1.manager-address";
+
+    private const string ZoneLabel = "zone";
+    private const string Loopback = "localhost";
+
+    // A shared machine is worse than any number of shared zones.
+    private const int MachineWeight = 100;
+
+    private readonly string _host = GetHost(address);
+    private readonly string _zone = node.Spec?.Annotations?.Labels.GetValueOrDefault(ZoneLabel)
+        ?? node.Description?.Engine?.Labels.GetValueOrDefault(ZoneLabel) ?? "";
+
+    public Node Node => node;
+
+    /// <summary>True if only programs on the same machine can reach the address.</summary>
+    public bool IsLoopback => _host == Loopback;
+
+    /// <summary>Gets the value of <see cref="Label"/>. Empty if the leader must not promote the node.</summary>
+    public static string GetOfferedAddress(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
+
+    /// <summary>Checks whether the machine of a node has lost its state directory, and has joined again as another node.</summary>
+    /// <param name="former">A node that is DOWN.</param>
+    /// <param name="next">A node that is READY.</param>
+    /// <param name="maxOverlap">The maximum time from the join of the next node to the last change of the former node.</param>
+    public static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
+    {
+        // Two programs on one machine can have the same host name. They differ in their ports, or they have run at the same time.
+        string offered = GetOfferedAddress(former);
+        DateTimeOffset? joined = next.Meta?.CreatedAt.ToTime();
+        return offered.Length > 0 && !offered.EndsWith(":0", StringComparison.Ordinal) && offered == GetOfferedAddress(next)
+            && HaveSameName(former, next)
+            && joined > former.Meta?.CreatedAt.ToTime() && former.Meta?.UpdatedAt.ToTime() - joined < maxOverlap;
+    }
+
+    /// <summary>Measures how much this site shares with other sites. 0: no fault of a machine or of a zone affects two of them.</summary>
+    public int Overlap(IEnumerable<ManagerSite> sites) => sites.Where(other => other != this).Sum(other =>
+        (other._host == _host ? MachineWeight : 0) + (HaveSameName(other.Node, node) ? MachineWeight : 0) + (other._zone == _zone ? 1 : 0));
+
+    private static bool HaveSameName(Node a, Node b) =>
+        a.Description?.Hostname is { Length: > 0 } name && name.Equals(b.Description?.Hostname, StringComparison.OrdinalIgnoreCase);
+
+    private static string GetHost(string address)
+    {
+        string host = address[..Math.Max(0, address.LastIndexOf(':'))];
+        return IPAddress.TryParse(host, out IPAddress? ip) && IPAddress.IsLoopback(ip) ? Loopback : host;
+    }
+}
