@@ -25,6 +25,7 @@ public sealed class SwarmNodeOptions
 
     private const int MinSecretLength = 32;
     private TimeSpan? _clusterTimeout;
+    private bool _hasManagers;
 
     /// <summary>
     /// Gets or sets the directory in which the node stores its certificate and tasks. It is created if it does not exist. Other users
@@ -131,9 +132,16 @@ public sealed class SwarmNodeOptions
     /// Gets or sets the number of managers that the cluster keeps. The leader promotes nodes up to this number, on different machines if
     /// possible. It keeps an odd number, and replaces a manager that is not reachable for 5 min. Set the same value on all nodes.
     /// </summary>
-    /// <value>1, 3, 5 or 7. Default: null. Then this node changes no roles by itself, and only an operator can promote it.</value>
+    /// <value>
+    /// 1, 3, 5 or 7. Default: 3 with <see cref="Peers"/>, otherwise null. With null, this node changes no roles by itself, and only an operator
+    /// can promote it.
+    /// </value>
     /// <remarks>Each node that can join the cluster can then become a manager. So protect the token for workers like the token for managers.</remarks>
-    public int? Managers { get; set; }
+    public int? Managers
+    {
+        get => _hasManagers ? field : Peers.Count > 0 ? 3 : null;
+        set => (field, _hasManagers) = (value, true);
+    }
 
     /// <summary>Gets or sets the path of the control socket of a manager. Empty: no socket. A worker has no control socket.</summary>
     /// <value>Default: empty. At most <see cref="MaxSocketPath"/> bytes.</value>

@@ -3,8 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
-using Swarm.Api.Objects;
-using Swarm.Core;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
@@ -34,21 +32,22 @@ public sealed class PeerHostsTests : IDisposable
         await started;
         Assert.Single(nodes.Select(static n => n.ClusterId).Distinct());
 
+        await WaitAsync("three managers vote", () => AreVoters(nodes));
         await nodes[0].Client.Clusters.UpdateAsync(nodes[0].ClusterId, static _ => { }, new KeyRotation { WorkerJoinToken = true }, cancel);
-        await ManagerKit.SetRoleAsync(nodes[0], nodes[1], NodeRole.Manager);
-        await ManagerKit.SetRoleAsync(nodes[0], nodes[2], NodeRole.Manager);
-        await WaitAsync("three managers vote", () => nodes.All(static n => n.Manager?.ManagerStatuses.Members.Count(static m => !m.IsLearner) == 3));
         await creator.StopAsync(cancel);
 
         using IHost returned = Build(0, "empty");
         await returned.StartAsync(cancel);
         SwarmNode again = NodeOf(returned);
-        await WaitAsync("the node is ready again", () => again.Status.IsReady);
+        await WaitAsync("the node is a manager again", () => again.Status.IsReady && AreVoters([again, nodes[1], nodes[2]]));
 
         Assert.Equal(nodes[1].ClusterId, again.ClusterId);
         Assert.NotEqual(nodes[0].NodeId, again.NodeId);
         await Task.WhenAll(returned.StopAsync(cancel), second.StopAsync(cancel), third.StopAsync(cancel));
     }
+
+    private static bool AreVoters(SwarmNode[] nodes) => nodes.All(node => node.Manager?.ManagerStatuses.Members is { } members
+        && members.Where(static m => !m.IsLearner).Select(static m => m.NodeId).ToHashSet().SetEquals(nodes.Select(static n => n.NodeId)));
 
     private static SwarmNode NodeOf(IHost host) => host.Services.GetRequiredService<SwarmNode>();
 
