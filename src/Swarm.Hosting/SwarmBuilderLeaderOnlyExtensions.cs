@@ -24,10 +24,11 @@ public static class SwarmBuilderLeaderOnlyExtensions
     /// </param>
     /// <returns>The builder.</returns>
     /// <remarks>
-    /// <para>If the node fails or loses its connection to the managers, another node starts the work after about 15 seconds. If the host
+    /// <para>If the node fails or loses its connection to the managers, another node starts the work after about 6 seconds. If the host
     /// stops normally, this takes at most 3 seconds.</para>
-    /// <para>When the node loses its connection, the work gets a stop request. It then has 4 seconds to end. If it ignores the request, two
-    /// nodes can do the same work for some time. The number of the <see cref="LeaderTerm"/> protects your data in this case.</para>
+    /// <para>When the node loses its connection, the work gets a stop request. It then has 1.2 seconds to end. If it needs longer, two
+    /// nodes can do the same work for some time. The number of the <see cref="LeaderTerm"/> protects your data in this case.
+    /// <see cref="SwarmNodeOptions.LeaseDuration"/> makes these times longer.</para>
     /// <para>If the work throws an exception, it starts again after a few seconds, on any node. If it returns, it does not run again in the
     /// same term.</para>
     /// </remarks>

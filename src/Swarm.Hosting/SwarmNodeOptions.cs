@@ -181,6 +181,13 @@ public sealed class SwarmNodeOptions
     public bool AllowExec { get; set; } = true;
 
     /// <summary>
+    /// Gets or sets the time after which another node can start the leader-only work of this node, if this node fails. If no manager
+    /// responds for two thirds of this time, the work gets a stop request. It then has one fifth of this time to end.
+    /// </summary>
+    /// <value>Default: 6 s. From 6 s to 15 s. The nodes of a cluster can have different values.</value>
+    public TimeSpan LeaseDuration { get; set; } = LeaseTimes.Default.Duration;
+
+    /// <summary>
     /// Gets or sets whether tasks are stopped when the node stops. If false, tasks that can run without the node continue, for example
     /// processes. The node finds them again at its next start. The managers wait one minute for it before they replace the tasks. The node
     /// reads this value when it stops, so the host program can change it until then.
@@ -274,6 +281,9 @@ public sealed class SwarmNodeOptions
             socketBytes <= MaxSocketPath,
             $"the path of the control socket has {socketBytes} bytes, but the limit is {MaxSocketPath}. "
                 + "Set a shorter path: --listen-control-api PATH (in C#: SwarmNodeOptions.ListenControlApi).");
+        Require(
+            LeaseDuration >= LeaseTimes.Default.Duration && LeaseDuration <= LeaseRules.Duration,
+            "SwarmNodeOptions.LeaseDuration must be from 6 s to 15 s");
         Require(StartTimeout > TimeSpan.Zero, "SwarmNodeOptions.StartTimeout must be greater than zero");
         Require(
             ClusterTimeout > TimeSpan.Zero || ClusterTimeout == Timeout.InfiniteTimeSpan,

@@ -133,7 +133,7 @@ public sealed class TestCluster : IAsyncDisposable
 
     /// <summary>
     /// Kills a node, as <c>kill -9</c> kills a process. Its in-process tasks end with it. Its disk keeps what was written. The managers
-    /// notice it when its heartbeats are missing: after about 15 s by the clock of the cluster.
+    /// replace these tasks after about 1 s by the clock of the cluster. The node is DOWN after about 15 s.
     /// </summary>
     /// <param name="node">A running node, for example <see cref="Leader"/>.</param>
     /// <returns>A task that completes when no code of the node runs any longer.</returns>

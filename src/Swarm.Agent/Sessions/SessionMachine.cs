@@ -17,6 +17,10 @@ namespace Swarm.Agent.Sessions;
 /// </summary>
 internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker managers, SeededRandom random)
 {
+    // The leader replaces the tasks inside this program if the node is away for one second. So the node must return quickly after it
+    // has lost a session that worked.
+    private static readonly TimeSpan WorkingSession = TimeSpan.FromSeconds(1);
+
     private readonly List<SessionOutput> _outputs = [];
 
     private Phase _phase = Phase.Stopped;
@@ -151,22 +155,26 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         if (_phase == Phase.Describing)
         {
             _responseDeadline = null;
-            Open(description, now);
+            Open(description, PickOther(), now);
         }
         else if (_phase == Phase.Open && (_reopen || !Equals(description, _lastDescription)))
         {
-            // The manager accepts a new description only on a new stream. The session keeps its id.
+            // The manager accepts a new description only on a new stream. The session keeps its id. It also keeps its manager,
+            // because another manager may not respond.
             CloseAttempt();
-            Open(description, now);
+            Open(description, _manager, now);
         }
     }
 
-    private void Open(NodeDescription? description, DateTimeOffset now)
+    // After a change of leader, all managers have failed recently. The manager of the last attempt must still not be selected again.
+    private ManagerPeer? PickOther() => _manager is { } failed && managers.Peers.Count > 1 ? managers.Pick(failed) : managers.Pick();
+
+    private void Open(NodeDescription? description, ManagerPeer? selected, DateTimeOffset now)
     {
         ClearTimers();
         _reopen = false;
         _epoch++;
-        if (managers.Pick() is not { } manager)
+        if (selected is not { } manager)
         {
             _phase = Phase.Opening;
             _manager = null;
@@ -264,8 +272,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
         CloseAttempt();
         ClearTimers();
 
-        // A manager can accept each session, and end it immediately.
-        _backoff = now - _openSince >= options.MaxBackoff ? TimeSpan.Zero : _backoff;
+        // A manager can accept each session, and end it immediately. An overloaded manager can accept it, and then not respond.
+        _backoff = now - _openSince >= (status == StatusCode.DeadlineExceeded ? options.MaxBackoff : WorkingSession) ? TimeSpan.Zero : _backoff;
         _openSince = null;
         _backoff = _backoff == TimeSpan.Zero ? options.InitialBackoff : Min(options.InitialBackoff + (2 * _backoff), options.MaxBackoff);
         TimeSpan wait = random.NextTimeSpan(TimeSpan.Zero, _backoff);

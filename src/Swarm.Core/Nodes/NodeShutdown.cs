@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core;
 
-/// <summary>Defines how the cluster state shows that a node is shutting down or restarting.</summary>
+/// <summary>Defines how the cluster state shows that a node is shutting down or restarting, or that its program has ended.</summary>
 /// <remarks>
 /// The node has the state DISCONNECTED and a special status message. So it gets no new tasks. The API has no other field that all readers
 /// of the state keep.
@@ -19,6 +20,19 @@ internal static class NodeShutdown
 
     /// <summary>The status message of a node that stops and starts again soon. Its tasks continue.</summary>
     public const string RestartMessage = "the node is restarting";
+
+    /// <summary>The status message of a node whose connection closed, and that did not connect again at once.</summary>
+    public const string EndedMessage = "the program of the node seems to have ended";
+
+    /// <summary>Gets whether the program of a node seems to have ended without an announcement.</summary>
+    /// <returns>True until the node connects again, or until it is DOWN.</returns>
+    public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: EndedMessage };
+
+    /// <summary>Gets whether a task has ended with the program of its node. Containers and processes continue without this program.</summary>
+    public static bool HasEndedWith(this Node node, ApiTask task) => node.HasEnded() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
+
+    /// <summary>Gets whether the managers no longer count on a task of a node: the node is DOWN, or the task has ended with its program.</summary>
+    public static bool HasLost(this Node node, ApiTask task) => node.Status?.State == NodeStatus.Types.State.Down || node.HasEndedWith(task);
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>

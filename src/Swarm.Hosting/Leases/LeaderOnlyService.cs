@@ -2,6 +2,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Swarm.Core;
 
 namespace Swarm.Hosting;
@@ -12,6 +13,7 @@ namespace Swarm.Hosting;
 #pragma warning disable CA1001 // StopAsync disposes the runner.
 internal sealed class LeaderOnlyService(
     SwarmNode node,
+    IOptions<SwarmNodeOptions> options,
     IEnumerable<LeaderOnlyWork> work,
     IServiceScopeFactory scopes,
     IMailboxFactory mailboxes,
@@ -25,7 +27,8 @@ internal sealed class LeaderOnlyService(
     public Task StartAsync(CancellationToken cancellationToken)
     {
         string[] names = [.. _work.Keys.Order(StringComparer.Ordinal)];
-        _runner = new LeaseRunner(names, node.ConnectToManagerAsync, RunAsync, mailboxes, ids.NewId(), logger);
+        var times = new LeaseTimes(options.Value.LeaseDuration);
+        _runner = new LeaseRunner(names, node.ConnectToManagerAsync, RunAsync, mailboxes, ids.NewId(), logger, times);
         _runner.Start();
         return Task.CompletedTask;
     }

@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using Swarm.Core;
 
 namespace Swarm.Hosting;
 
@@ -10,16 +9,21 @@ namespace Swarm.Hosting;
 /// </summary>
 /// <remarks>
 /// Work runs only while this node holds its lease. If no request succeeds for <see cref="LeaseTimes.StopAfter"/>, the work must stop. It
-/// then ends before <see cref="LeaseRules.Duration"/> has passed, and until then no other node gets the lease.
+/// then ends before <see cref="LeaseTimes.Duration"/> has passed, and until then no other node gets the lease.
 /// </remarks>
 /// <param name="names">The names of the work. Each name is unique.</param>
-internal sealed class LeaseMachine(IEnumerable<string> names)
+/// <param name="times">The times of the leases.</param>
+internal sealed class LeaseMachine(IEnumerable<string> names, LeaseTimes times)
 {
-    private readonly WorkLease[] _leases = [.. names.Select(static name => new WorkLease(name))];
+    // The number of failed requests in a row until the delay is at its maximum.
+    private const int RetrySteps = 10;
+
+    private readonly WorkLease[] _leases = [.. names.Select(name => new WorkLease(name, times))];
     private readonly List<LeaseOutput> _outputs = [];
     private LeaseOutput.Call? _call;
     private DateTimeOffset _sent;
     private DateTimeOffset _nextCall;
+    private int _failures;
     private bool _isShutdown;
 
     /// <summary>Gets whether the host is stopping, and all work has ended and released its leases.</summary>
@@ -64,12 +68,13 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
         switch (input)
         {
             case LeaseInput.Responded responded when _call is { } call:
-                _call = null;
+                (_call, _failures) = (null, 0);
                 OnResponse(call, responded, now);
-                _nextCall = Array.Exists(_leases, static lease => lease.MustRelease) ? now : _sent + LeaseTimes.RenewInterval;
+                _nextCall = Array.Exists(_leases, static lease => lease.MustRelease) ? now : GetNextCall(responded, now);
                 break;
             case LeaseInput.CallFailed:
-                (_call, _nextCall) = (null, now + LeaseTimes.RetryDelay);
+                _failures = Math.Min(_failures + 1, RetrySteps);
+                (_call, _nextCall) = (null, now + (LeaseTimes.RetryDelay * _failures / RetrySteps));
                 OnCallFailed();
                 break;
             case LeaseInput.WorkEnded ended:
@@ -99,6 +104,12 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
                 lease.OnResponse(term, _sent, _isShutdown, now, _outputs);
             }
         }
+    }
+
+    private DateTimeOffset GetNextCall(LeaseInput.Responded responded, DateTimeOffset now)
+    {
+        DateTimeOffset next = _sent + (responded.Leases.Count > 0 ? times.RenewInterval : LeaseTimes.WaitInterval);
+        return responded.FreeAfter > TimeSpan.Zero && now + responded.FreeAfter < next ? now + responded.FreeAfter : next;
     }
 
     // Do not delay the stop of the host. Leases that are not released end by themselves.
@@ -132,7 +143,8 @@ internal abstract record LeaseInput
 
     /// <summary>The leader responded to the last request.</summary>
     /// <param name="Leases">The leases that this node holds.</param>
-    internal sealed record Responded(IReadOnlyList<HeldLease> Leases) : LeaseInput;
+    /// <param name="FreeAfter">The time until a lease of another holder ends, unless it is renewed. Zero if it is not known.</param>
+    internal sealed record Responded(IReadOnlyList<HeldLease> Leases, TimeSpan FreeAfter = default) : LeaseInput;
 
     /// <summary>The last request failed, or its time limit has passed.</summary>
     internal sealed record CallFailed : LeaseInput;
@@ -170,23 +182,30 @@ internal abstract record LeaseOutput
 /// The times that a node uses for its leases. <see cref="StopAfter"/> and <see cref="EndAfter"/> count from the moment at which the node
 /// sent its last successful request.
 /// </summary>
-internal static class LeaseTimes
+/// <param name="Duration">The time from a renewal to the end of a lease, for the leader.</param>
+internal sealed record LeaseTimes(TimeSpan Duration)
 {
-    /// <summary>The time between two requests.</summary>
-    public static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(3);
+    /// <summary>The shortest times with which the work continues during an election: a request can time out once.</summary>
+    public static readonly LeaseTimes Default = new(TimeSpan.FromSeconds(6));
 
-    /// <summary>The time from a failed request to the next one.</summary>
+    /// <summary>The maximum time between two requests of a node that waits for a lease.</summary>
+    public static readonly TimeSpan WaitInterval = TimeSpan.FromSeconds(3);
+
+    /// <summary>The maximum time from a failed request to the next one. The first delays are shorter.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     /// <summary>The time limit for one request.</summary>
     public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>After this time, the work must stop. Until then, the node can make several attempts with different managers.</summary>
-    public static readonly TimeSpan StopAfter = TimeSpan.FromSeconds(9);
+    /// <summary>Gets the time between two requests of a node that holds a lease.</summary>
+    public TimeSpan RenewInterval => Duration / 12;
+
+    /// <summary>Gets the time after which the work must stop. Until then, the node can make attempts with different managers.</summary>
+    public TimeSpan StopAfter => Duration * 2 / 3;
 
     /// <summary>
-    /// After this time, the work must have ended. The rest of <see cref="LeaseRules.Duration"/> is a margin: the clocks of the node and the
+    /// Gets the time after which the work must have ended. The rest of <see cref="Duration"/> is a margin: the clocks of the node and the
     /// leader can differ by 13 % in speed.
     /// </summary>
-    public static readonly TimeSpan EndAfter = TimeSpan.FromSeconds(13);
+    public TimeSpan EndAfter => Duration * 13 / 15;
 }

@@ -14,6 +14,7 @@ namespace Swarm.Hosting;
 internal sealed class LeaseRunner : IAsyncDisposable
 {
     private readonly LeaseMachine _machine;
+    private readonly LeaseTimes _times;
     private readonly Func<int, Task<IRpcConnection>> _connect;
     private readonly Func<LeaderTerm, CancellationToken, Task> _run;
     private readonly IMailboxFactory _mailboxes;
@@ -38,15 +39,18 @@ internal sealed class LeaseRunner : IAsyncDisposable
     /// <param name="mailboxes">Creates mailboxes. Also provides the clock.</param>
     /// <param name="holderId">Identifies this program. Each start of the program needs a new id.</param>
     /// <param name="logger">Receives events of the work.</param>
+    /// <param name="times">The times of the leases. Default: <see cref="LeaseTimes.Default"/>.</param>
     public LeaseRunner(
         IEnumerable<string> names,
         Func<int, Task<IRpcConnection>> connect,
         Func<LeaderTerm, CancellationToken, Task> run,
         IMailboxFactory mailboxes,
         string holderId,
-        ILogger logger)
+        ILogger logger,
+        LeaseTimes? times = null)
     {
-        (_machine, _connect, _run, _mailboxes, _holderId, _logger) = (new LeaseMachine(names), connect, run, mailboxes, holderId, logger);
+        _times = times ?? LeaseTimes.Default;
+        (_machine, _connect, _run, _mailboxes, _holderId, _logger) = (new LeaseMachine(names, _times), connect, run, mailboxes, holderId, logger);
         _mailbox = mailboxes.Create("leases");
         _clock = new LeaseClock(_mailbox.Time);
         _timer = _mailbox.Time.CreateTimer(
@@ -129,7 +133,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
                 _runs[stop.Name].RequestStop();
                 break;
             case LeaseOutput.ReportOverdue overdue:
-                LeaseLog.WorkOverdue(_logger, overdue.Name, (LeaseTimes.EndAfter - LeaseTimes.StopAfter).TotalSeconds);
+                LeaseLog.WorkOverdue(_logger, overdue.Name, (_times.EndAfter - _times.StopAfter).TotalSeconds);
                 break;
         }
     }
@@ -153,12 +157,13 @@ internal sealed class LeaseRunner : IAsyncDisposable
         {
             _connection ??= await _connect(_failures);
             var request = new RenewRequest { HolderId = _holderId, Names = { call.Names }, Released = { call.Released } };
+            request.DurationMs = (uint)Math.Ceiling(_times.Duration.TotalMilliseconds);
             DateTime deadline = (_mailbox.Time.GetUtcNow() + LeaseTimes.CallTimeout).UtcDateTime;
             RenewResponse response = await new Leases.LeasesClient(_connection.Invoker)
                 .RenewAsync(request, deadline: deadline, cancellationToken: _closing.Token);
             _problem = "";
             ReportRejection(response.Rejection);
-            result = new LeaseInput.Responded(response.Leases);
+            result = new LeaseInput.Responded(response.Leases, TimeSpan.FromMilliseconds(response.FreeAfterMs));
         }
         catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
         {

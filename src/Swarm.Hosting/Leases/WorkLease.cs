@@ -4,7 +4,7 @@ using Swarm.Core;
 namespace Swarm.Hosting;
 
 /// <summary>The lease of one piece of leader-only work. A part of <see cref="LeaseMachine"/>, with the same rules.</summary>
-internal sealed class WorkLease(string name)
+internal sealed class WorkLease(string name, LeaseTimes times)
 {
     // The time at which the last successful request was sent. Null before the work has started for the first time.
     private DateTimeOffset? _renewed;
@@ -44,7 +44,7 @@ internal sealed class WorkLease(string name)
 
     /// <summary>Gets the time of the next change without an input. Null if there is none.</summary>
     public DateTimeOffset? NextDue => !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue ? null
-        : renewed + (_stage == Stage.Stopping ? LeaseTimes.EndAfter : LeaseTimes.StopAfter);
+        : renewed + (_stage == Stage.Stopping ? times.EndAfter : times.StopAfter);
 
     private bool IsInUse => IsRunning || _stage == Stage.Completed;
 
@@ -90,7 +90,7 @@ internal sealed class WorkLease(string name)
             // Work starts only once in each term. A new leader may not know that this node released the lease.
             (Term, _stage) = (number, Stage.Releasing);
         }
-        else if (now < sent + LeaseTimes.StopAfter)
+        else if (now < sent + times.StopAfter)
         {
             (Term, _renewed, _stage) = (number, sent, Stage.Running);
             outputs.Add(new LeaseOutput.Start(name, number));
@@ -120,7 +120,7 @@ internal sealed class WorkLease(string name)
             return;
         }
 
-        bool mustStop = isShutdown || _stage == Stage.Lost || now >= renewed + LeaseTimes.StopAfter;
+        bool mustStop = isShutdown || _stage == Stage.Lost || now >= renewed + times.StopAfter;
         if (mustStop && _stage == Stage.Completed)
         {
             _stage = Stage.Releasing;
@@ -131,7 +131,7 @@ internal sealed class WorkLease(string name)
             outputs.Add(new LeaseOutput.Stop(name, isShutdown));
         }
 
-        if (_stage == Stage.Stopping && now >= renewed + LeaseTimes.EndAfter)
+        if (_stage == Stage.Stopping && now >= renewed + times.EndAfter)
         {
             _stage = Stage.Overdue;
             outputs.Add(new LeaseOutput.ReportOverdue(name));

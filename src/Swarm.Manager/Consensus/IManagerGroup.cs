@@ -35,6 +35,10 @@ internal interface IManagerGroup
     /// <exception cref="OperationCanceledException">The wait was cancelled.</exception>
     Task WaitForVoteAsync(CancellationToken cancellationToken);
 
+    /// <summary>Checks whether the process of the last other leader has ended. A leader that only does not respond has not ended.</summary>
+    /// <returns>The id of its node if it has ended, otherwise null.</returns>
+    Task<string?> FindEndedLeaderAsync() => Task.FromResult<string?>(null);
+
     /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
     Task<StoreView> ReadAsync(CancellationToken cancellationToken);
 

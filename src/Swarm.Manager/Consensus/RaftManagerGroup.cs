@@ -21,6 +21,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
     private readonly LeaderForwarding _forwarding;
     private readonly ManagerMembership _membership;
     private readonly string _address;
+    private ulong _otherLeader;
 
     public RaftManagerGroup(ManagerConsensus consensus, ManagerContext context)
     {
@@ -28,6 +29,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
         (IMailboxFactory mailboxes, ILoggerFactory loggers, StoreWriter writer) = (context.Mailboxes, context.Loggers, context.Writer);
         ILogger logger = loggers.CreateLogger<SwarmManager>();
         var leaders = new RaftLeaderResolver(consensus.Node, consensus.Members, writer, consensus.Proposer);
+        consensus.Proposer.LeaderHasChanged += OnLeaderChanged;
         _membership = new ManagerMembership(
             writer, consensus.Node, consensus.Members, consensus.Connector, mailboxes.Create("managers"), context.Random.NextUInt64())
         {
@@ -99,6 +101,10 @@ internal sealed class RaftManagerGroup : IManagerGroup
         }
     }
 
+    public async Task<string?> FindEndedLeaderAsync() =>
+        _consensus.Members.Find(Volatile.Read(ref _otherLeader)) is { } former && await _consensus.Transport.HasEndedAsync(former.Id)
+            ? former.NodeId : null;
+
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
     public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => _forwarding.WrapAll(
@@ -110,4 +116,13 @@ internal sealed class RaftManagerGroup : IManagerGroup
         .. _consensus.Bind(),
         Api.Ext.ManagerLocator.BindService(new ManagerLocatorService(_consensus.Members, _consensus.RaftId, _address)),
     ];
+
+    private void OnLeaderChanged(object? sender, EventArgs e)
+    {
+        ulong leader = _consensus.Node.Leader;
+        if (leader != 0 && leader != _consensus.RaftId)
+        {
+            Volatile.Write(ref _otherLeader, leader);
+        }
+    }
 }

@@ -11,12 +11,14 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// The deterministic state machine of the dispatcher. It passes each input to the state machines that need it: <see cref="NodeLiveness"/>,
-/// <see cref="NodeSessions"/>, <see cref="AssignmentStreams"/>, <see cref="NodeStatusWrites"/> and <see cref="TaskStatusReports"/>. All
-/// state belongs to one leadership term of this manager. Not thread-safe.
+/// <see cref="ClosedConnections"/>, <see cref="NodeSessions"/>, <see cref="AssignmentStreams"/>, <see cref="NodeStatusWrites"/> and
+/// <see cref="TaskStatusReports"/>. All state belongs to one leadership term of this manager. Not thread-safe.
 /// </summary>
 internal sealed class DispatcherCore : IReactorCore
 {
     private readonly DispatcherOutputs _outputs = new();
+    private readonly ClosedConnections _closed = new();
+    private readonly string _managerNodeId;
     private readonly NodeLiveness _liveness;
     private readonly NodeSessions _sessions;
     private readonly AssignmentStreams _assignments;
@@ -33,6 +35,7 @@ internal sealed class DispatcherCore : IReactorCore
     /// <param name="ids">Creates session ids.</param>
     public DispatcherCore(DispatcherOptions options, string managerNodeId, SeededRandom random, IIdGenerator ids)
     {
+        _managerNodeId = managerNodeId;
         _liveness = new NodeLiveness(options, managerNodeId, random, _outputs);
         _sessions = new NodeSessions(options, ids, _outputs);
         _secrets = new DriverSecrets(options, managerNodeId, _outputs);
@@ -47,7 +50,8 @@ internal sealed class DispatcherCore : IReactorCore
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer => TimerQueue.Earliest(
-        _liveness.NextTimer, _assignments.NextTimer, _nodeStatuses.NextTimer, _taskStatuses.NextTimer, _portWaits.NextTimer, _secrets.NextTimer);
+        _liveness.NextTimer, _closed.NextTimer, _assignments.NextTimer, _nodeStatuses.NextTimer, _taskStatuses.NextTimer, _portWaits.NextTimer,
+        _secrets.NextTimer);
 
     /// <summary>The number of nodes that are connected to this manager.</summary>
     public int ConnectedNodes => _sessions.ConnectedNodes;
@@ -74,6 +78,17 @@ internal sealed class DispatcherCore : IReactorCore
             _liveness.Watch(node, now);
             _sessions.Expect(node);
         }
+
+        _outputs.Add(new DispatcherOutput.CheckFormerLeader());
+    }
+
+    /// <summary>The port of the former leader is closed. So its node does not get the extra time for the tasks inside its program.</summary>
+    public void OnFormerLeaderEnded(string nodeId, DateTimeOffset now)
+    {
+        if (_view?.Get<Node>(nodeId) is { Status.State: State.Ready } && _sessions.IsExpected(nodeId))
+        {
+            _closed.Add(nodeId, mayHaveEnded: true, now);
+        }
     }
 
     /// <summary>This manager is no longer the leader. Closes all streams and clears the state.</summary>
@@ -85,6 +100,7 @@ internal sealed class DispatcherCore : IReactorCore
         _taskStatuses.Clear(error);
         _nodeStatuses.Clear();
         _liveness.Clear();
+        _closed.Clear();
         _portWaits.Clear();
         _secrets.Clear();
         _view = null;
@@ -118,13 +134,13 @@ internal sealed class DispatcherCore : IReactorCore
                     _assignments.OnTaskChanged((ApiTask?)change.Old, (ApiTask?)change.New);
                     break;
                 case Node node when change.New is null:
-                    RemoveNode(node.Id);
+                    RemoveNode(node.Id, now);
                     break;
                 case Node node:
                     _liveness.OnNodeChanged(node, now);
                     _portWaits.OnNodeChanged(node, now);
                     _sessions.Refresh(node.Id, view);
-                    if (node.Status?.State == State.Down)
+                    if (IsLost(node))
                     {
                         _assignments.Pause(node.Id); // The node connected again while this state was being written.
                     }
@@ -164,7 +180,14 @@ internal sealed class DispatcherCore : IReactorCore
         _assignments.OnTimer(view, now);
         foreach (string nodeId in _liveness.OnTimer(view, now))
         {
+            _closed.Remove(nodeId, now);
             OnHeartbeatsMissed(nodeId, view);
+        }
+
+        foreach (string nodeId in _closed.OnTimer(_sessions.ConnectedNodes, now).Where(id => HasWorkInside(view.Get<Node>(id))))
+        {
+            _nodeStatuses.Add(nodeId, State.Disconnected, NodeShutdown.EndedMessage);
+            _nodeStatuses.PostNext(view);
         }
 
         foreach (string nodeId in _portWaits.OnTimer(now))
@@ -243,9 +266,14 @@ internal sealed class DispatcherCore : IReactorCore
         }
     }
 
-    // When a node was DOWN and returns, the orchestrators first decide which of its tasks continue.
+    private static bool IsLost(Node? node) => node is not null && (node.Status?.State == State.Down || node.HasEnded());
+
+    private static bool HasWorkInside(Node? node) =>
+        node?.Description?.Engine?.Plugins.Any(static p => p is { Type: RuntimeNames.PluginType, Name: RuntimeNames.InProcess }) == true;
+
+    // When a lost node returns, the orchestrators first decide which of its tasks continue.
     private bool MustWaitForAssignments(string nodeId, IStoreReader view) =>
-        view.Get<Node>(nodeId)?.Status?.State == State.Down || _sessions.NeedsPortForTasks(nodeId);
+        IsLost(view.Get<Node>(nodeId)) || _sessions.NeedsPortForTasks(nodeId);
 
     private void OnHeartbeatsMissed(string nodeId, IStoreReader view)
     {
@@ -256,8 +284,9 @@ internal sealed class DispatcherCore : IReactorCore
         _nodeStatuses.PostNext(view);
     }
 
-    private void RemoveNode(string nodeId)
+    private void RemoveNode(string nodeId, DateTimeOffset now)
     {
+        _closed.Remove(nodeId, now);
         _sessions.Remove(nodeId);
         _assignments.Close(nodeId, ReactorErrors.MustDisconnect());
         _liveness.Remove(nodeId);
@@ -299,6 +328,7 @@ internal sealed class DispatcherCore : IReactorCore
             : DockerWorkers.IsDockerEngine(node.WithDescription(description ?? node.Description)) ? PortWait.KeysAndTasks : PortWait.Keys;
         ResumeAssignments(nodeId, View, now);
         _liveness.OnConnected(nodeId, now);
+        _closed.Remove(nodeId, now);
         (State state, string message) = session.IsLeaving
             ? (State.Disconnected, NodeShutdown.Message)
             : (State.Ready, (description ?? View.Get<Node>(nodeId)?.Description).GetProblem());
@@ -337,6 +367,11 @@ internal sealed class DispatcherCore : IReactorCore
                 : (State.Disconnected, session.IsRestarting ? NodeShutdown.RestartMessage : "node is currently trying to find new manager");
             _nodeStatuses.Add(session.NodeId, state, message);
             _nodeStatuses.PostNext(View);
+            if (!session.IsLeaving && !session.IsRestarting)
+            {
+                // A node closes its connection itself if it gets no response, for example because this manager was paused.
+                _closed.Add(session.NodeId, mayHaveEnded: session.NodeId != _managerNodeId && !session.HasLateHeartbeat(now), now);
+            }
         }
     }
 
@@ -346,8 +381,10 @@ internal sealed class DispatcherCore : IReactorCore
     public TimeSpan OnHeartbeat(string nodeId, string sessionId, DateTimeOffset now)
     {
         // A node that restarts can send one more heartbeat. It must not shorten the time for the restart.
-        bool isConnected = CheckSession(nodeId, sessionId) is { IsConnected: true, IsRestarting: false };
-        return _liveness.OnHeartbeat(nodeId, isConnected, now);
+        NodeSession session = CheckSession(nodeId, sessionId);
+        TimeSpan period = _liveness.OnHeartbeat(nodeId, session is { IsConnected: true, IsRestarting: false }, now);
+        session.ExpectHeartbeat(period, now);
+        return period;
     }
 
     /// <summary>

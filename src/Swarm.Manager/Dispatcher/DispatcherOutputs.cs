@@ -25,6 +25,9 @@ internal abstract record DispatcherOutput : ReactorOutput
     /// <summary>Submit a write to the store, then report the result. Keep the order of the writes.</summary>
     public sealed record Post(long Id, DispatcherCommand Command) : DispatcherOutput;
 
+    /// <summary>Check whether the process of the former leader has ended, and report it if so.</summary>
+    public sealed record CheckFormerLeader : DispatcherOutput;
+
     /// <summary>Request the data of a secret for one task from its driver, then report the response.</summary>
     public sealed record RequestSecret(long Request, SecretSpec Secret, ApiTask Task) : DispatcherOutput;
 }

@@ -63,6 +63,9 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     /// <summary>Gets the number of connected and lost nodes.</summary>
     public DispatcherStatistics Statistics => new(Volatile.Read(ref _connectedNodes), Volatile.Read(ref _lostNodes));
 
+    /// <summary>Returns the node id of the former leader if its process has ended, otherwise null. Set it before the start.</summary>
+    public Func<Task<string?>> FindEndedLeader { get; set; } = static () => Task.FromResult<string?>(null);
+
     /// <summary>Starts to process changes of the store.</summary>
     public void Start() => _reactor.Start();
 
@@ -230,12 +233,23 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _reactor.Step(now => _core.OnSecret(request.Request, data, error, now));
     }
 
+    private async void CheckFormerLeader()
+    {
+        if (await FindEndedLeader() is { } nodeId)
+        {
+            _reactor.Step(now => _core.OnFormerLeaderEnded(nodeId, now));
+        }
+    }
+
     private void Execute(ReactorOutput output)
     {
         switch (output)
         {
             case DispatcherOutput.Post post:
                 _reactor.Post(post.Command.Name, post.Command.Apply, (error, now) => _core.OnPosted(post.Id, error, now));
+                break;
+            case DispatcherOutput.CheckFormerLeader:
+                CheckFormerLeader();
                 break;
             case DispatcherOutput.RequestSecret request:
                 RequestSecret(request);

@@ -42,7 +42,7 @@ internal static class LeaseObjects
     /// numbers also grow if the cluster is replaced by a new cluster. Null if this is a new lease, and there is no room for it. Then nothing is
     /// stored.
     /// </returns>
-    public static long? Grant(IStoreTransaction tx, string name, LeaseHolder holder)
+    public static long? Grant(IStoreTransaction tx, string name, LeaseHolder holder, uint durationMs = 0)
     {
         Resource? stored = tx.GetByName<Resource>(NamePrefix + name);
         long last = stored is null ? 0 : Unpack(stored).Term;
@@ -50,6 +50,7 @@ internal static class LeaseObjects
         {
             NodeId = holder.NodeId,
             HolderId = holder.ProgramId,
+            DurationMs = durationMs,
             Term = Math.Max(last + 1, tx.Now.ToDateTimeOffset().ToUnixTimeMilliseconds()),
         };
         if (stored is not null)

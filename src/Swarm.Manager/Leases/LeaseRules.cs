@@ -5,8 +5,8 @@ namespace Swarm.Core;
 internal static class LeaseRules
 {
     /// <summary>
-    /// The time from a renewal to the end of a lease: 15 s. This value is part of the protocol. With another value, two nodes of different
-    /// versions could hold a lease at the same time.
+    /// The maximum time from a renewal to the end of a lease: 15 s. A holder can request less. This value is part of the protocol, because
+    /// earlier versions always use it. With another value, two nodes of different versions could hold a lease at the same time.
     /// </summary>
     public static readonly TimeSpan Duration = TimeSpan.FromSeconds(15);
 
@@ -18,4 +18,7 @@ internal static class LeaseRules
 
     /// <summary>The maximum number of leases in a cluster.</summary>
     public const int MaxLeases = 1000;
+
+    /// <summary>Converts the duration in a request or in a stored lease. 0 is the value of earlier versions.</summary>
+    public static TimeSpan GetDuration(uint milliseconds) => milliseconds == 0 ? Duration : TimeSpan.FromMilliseconds(milliseconds);
 }

@@ -13,7 +13,8 @@ namespace Swarm.Manager;
 /// in memory. So a renewal writes nothing.</para>
 /// <para>A lease never has two holders at the same time:</para>
 /// <list type="number">
-/// <item>A holder stops its work at most <see cref="LeaseRules.Duration"/> after it sent its last successful request, with a margin.</item>
+/// <item>A holder stops its work at most one duration after it sent its last successful request, with a margin. The holder selects the duration,
+/// and it is stored with the holder. Earlier versions ignore it, and wait for the maximum, <see cref="LeaseRules.Duration"/>.</item>
 /// <item>In one leadership term, the leader gives a lease to another holder only when this time has passed since it <em>received</em> the
 /// last request. That is later than the moment at which the holder sent the request.</item>
 /// <item>A new leader knows all stored holders. It waits for the same time after the start of its term. The old leader responded to a
@@ -48,6 +49,9 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
         _mailbox = mailbox;
         _read = read ?? (_ => Task.FromResult(writer.Committed));
         _clock = new MonotonicClock(mailbox.Time);
+
+        // The wait for the stored leases starts with the table, so do not wait for the first request.
+        writer.LeadershipChanged += (_, _) => mailbox.Post(() => GetTable());
     }
 
     public override Task<RenewResponse> Renew(RenewRequest request, ServerCallContext context)
@@ -63,6 +67,11 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
         foreach (string name in request.Names.Concat(request.Released.Select(static lease => lease.Name)))
         {
             Require(name.Length is > 0 and <= LeaseRules.MaxNameLength, "the name of a lease");
+        }
+
+        if (LeaseRules.GetDuration(request.DurationMs) > LeaseRules.Duration)
+        {
+            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"a lease can last at most {LeaseRules.Duration.TotalSeconds:0} s");
         }
 
         if (request.Names.Count > LeaseRules.MaxNames || request.Released.Count > LeaseRules.MaxNames)
@@ -83,8 +92,8 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
 
     private async Task<RenewResponse> RenewAsync(RenewRequest request, LeaseHolder caller, CancellationToken cancellationToken)
     {
+        LeaseTable table = GetTable() ?? throw NotLeader();
         DateTimeOffset received = _clock.Now;
-        LeaseTable table = GetTable(received);
         ulong leadingTerm = _leadingTerm;
         string[] released = [.. request.Released
             .Where(lease => table.Release(lease.Name, caller, lease.Term, received))
@@ -103,11 +112,14 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
             }
         }
 
+        // So the caller can request a lease again at the moment at which it ends.
+        TimeSpan? left = request.Names.Min(name => table.GetTimeLeft(name, caller, received));
+        response.FreeAfterMs = (uint)Math.Ceiling(left?.TotalMilliseconds ?? 0);
         if (free.Count > 0 || released.Length > 0)
         {
             try
             {
-                response.MergeFrom(await StoreAsync(table, released, free, caller, received));
+                response.MergeFrom(await StoreAsync(table, released, free, caller, request.DurationMs, received));
             }
             catch (SwarmException) when (response.Leases.Count > 0)
             {
@@ -128,25 +140,25 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
         return response;
     }
 
-    // The first request of a leadership term creates the table. That is later than the start of the term, so the table is correct.
-    private LeaseTable GetTable(DateTimeOffset now)
+    // The first call in a leadership term creates the table. That is later than the start of the term, so the table is correct.
+    private LeaseTable? GetTable()
     {
         ulong leadingTerm = _writer.LeadingTerm;
         if (leadingTerm == 0)
         {
-            throw NotLeader();
+            return null;
         }
 
         if (_table is null || _leadingTerm != leadingTerm)
         {
-            (_table, _leadingTerm) = (new LeaseTable(LeaseObjects.Read(_writer.Committed), now), leadingTerm);
+            (_table, _leadingTerm) = (new LeaseTable(LeaseObjects.Read(_writer.Committed), _clock.Now), leadingTerm);
         }
 
         return _table;
     }
 
     private async Task<RenewResponse> StoreAsync(
-        LeaseTable table, IReadOnlyList<string> released, IReadOnlyList<string> free, LeaseHolder caller, DateTimeOffset received)
+        LeaseTable table, IReadOnlyList<string> released, IReadOnlyList<string> free, LeaseHolder caller, uint durationMs, DateTimeOffset received)
     {
         try
         {
@@ -158,7 +170,7 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
                     LeaseObjects.Release(tx, name, caller);
                 }
 
-                (string Name, long? Term)[] stored = [.. free.Select(name => (name, LeaseObjects.Grant(tx, name, caller)))];
+                (string Name, long? Term)[] stored = [.. free.Select(name => (name, LeaseObjects.Grant(tx, name, caller, durationMs)))];
                 return _ => stored;
             });
             var response = new RenewResponse();
@@ -166,7 +178,7 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
             {
                 if (term is { } number)
                 {
-                    table.Grant(name, caller, number, received);
+                    table.Grant(name, caller, number, received, durationMs);
                     response.Leases.Add(new HeldLease { Name = name, Term = number });
                 }
                 else

@@ -23,8 +23,9 @@ internal sealed class LeaseTable
     {
         foreach ((string name, Lease lease) in stored)
         {
+            TimeSpan duration = LeaseRules.GetDuration(lease.DurationMs);
             _leases[name] = new Entry(
-                new LeaseHolder(lease.NodeId, lease.HolderId), lease.Term, lease.NodeId.Length > 0 ? now + LeaseRules.Duration : now);
+                new LeaseHolder(lease.NodeId, lease.HolderId), lease.Term, duration, lease.NodeId.Length > 0 ? now + duration : now);
         }
     }
 
@@ -40,9 +41,13 @@ internal sealed class LeaseTable
             return null;
         }
 
-        lease.End = now + LeaseRules.Duration;
+        lease.End = now + lease.Duration;
         return lease.Term;
     }
+
+    /// <summary>Gets the time until a lease of another holder ends, unless it is renewed. Null if there is no such lease.</summary>
+    public TimeSpan? GetTimeLeft(string name, LeaseHolder caller, DateTimeOffset now) =>
+        _leases.TryGetValue(name, out Entry? lease) && lease.Holder != caller && lease.End > now ? lease.End - now : null;
 
     /// <summary>Reserves a free lease, until the new holder is stored.</summary>
     /// <param name="name">The name of the lease.</param>
@@ -56,10 +61,12 @@ internal sealed class LeaseTable
     /// <param name="holder">The stored holder.</param>
     /// <param name="term">The number of the term.</param>
     /// <param name="received">The time at which the request was received.</param>
-    public void Grant(string name, LeaseHolder holder, long term, DateTimeOffset received)
+    /// <param name="durationMs">The duration that the holder requested.</param>
+    public void Grant(string name, LeaseHolder holder, long term, DateTimeOffset received, uint durationMs = 0)
     {
         _reserved.Remove(name);
-        _leases[name] = new Entry(holder, term, received + LeaseRules.Duration);
+        TimeSpan duration = LeaseRules.GetDuration(durationMs);
+        _leases[name] = new Entry(holder, term, duration, received + duration);
     }
 
     /// <summary>Cancels the reservation of a lease, because the new holder could not be stored.</summary>
@@ -82,11 +89,13 @@ internal sealed class LeaseTable
         return true;
     }
 
-    private sealed class Entry(LeaseHolder holder, long term, DateTimeOffset end)
+    private sealed class Entry(LeaseHolder holder, long term, TimeSpan duration, DateTimeOffset end)
     {
         public LeaseHolder Holder => holder;
 
         public long Term => term;
+
+        public TimeSpan Duration => duration;
 
         public DateTimeOffset End { get; set; } = end;
     }

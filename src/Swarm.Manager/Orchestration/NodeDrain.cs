@@ -15,7 +15,8 @@ namespace Swarm.Orchestration;
 /// </remarks>
 internal static class NodeDrain
 {
-    public static bool MustLeave(ApiTask task, IStoreReader head) => task.NodeId.Length > 0 && MustBeEmpty(head.Get<Node>(task.NodeId));
+    public static bool MustLeave(ApiTask task, IStoreReader head) =>
+        task.NodeId.Length > 0 && (head.Get<Node>(task.NodeId) is not { } node || node.HasLost(task) || IsDrainedOrLeaving(node));
 
     /// <summary>Whether all tasks must leave a node. Null means a removed node.</summary>
     public static bool MustBeEmpty(Node? node) => node is null || NodeRules.IsDown(node) || IsDrainedOrLeaving(node);

@@ -98,10 +98,11 @@ internal static class RestartSupervisor
 
     private static TimeSpan StartDelay(ApiTask? before, TimeSpan delay, bool updated, IStoreReader head)
     {
-        // No delay if the task left a drained or stopping node, if its machine was off, or if it was replaced because of a new spec. These are
-        // not failures.
+        // No delay if the task left a drained or stopping node, if its machine was off or its host program has ended, or if it was replaced
+        // because of a new spec. These are not failures.
         bool leaves = before is { NodeId.Length: > 0 } && !EndedByItself(before)
-            && head.Get<Node>(before.NodeId) is { } node && (NodeDrain.IsDrainedOrLeaving(node) || NodeReturn.HasContinued(before));
+            && head.Get<Node>(before.NodeId) is { } node
+            && (NodeDrain.IsDrainedOrLeaving(node) || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
         return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 
@@ -137,7 +138,7 @@ internal static class RestartSupervisor
         task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
         && task.NodeId.Length > 0
         && head.Get<Node>(task.NodeId) is { } node
-        && !NodeRules.IsDown(node);
+        && !node.HasLost(task);
 
     // Counts the earlier tasks of the same spec that ended without a request to stop, within the restart window. The restart delay does not
     // count into the window. Otherwise a window shorter than the delay would allow an unlimited number of attempts.

@@ -19,7 +19,7 @@ internal static class TransactionExtensions
     {
         if (tx.Get<ApiTask>(taskId) is { } task && task.DesiredState < desired)
         {
-            bool isLost = desired == TaskState.Shutdown && tx.Get<Node>(task.NodeId) is { } node && NodeRules.IsDown(node);
+            bool isLost = desired == TaskState.Shutdown && tx.Get<Node>(task.NodeId) is { } node && node.HasLost(task);
             tx.Update((isLost ? NodeReturn.Mark(task) : task).WithDesiredState(desired));
         }
     }

@@ -38,6 +38,7 @@ internal static class EndpointFacts
     public static bool AreSame(Node? before, Node after) =>
         before is not null
         && IsUp(before) == IsUp(after)
+        && before.HasEnded() == after.HasEnded()
         && HasOverlays(before) == HasOverlays(after)
         && before.Status?.Addr == after.Status?.Addr;
 

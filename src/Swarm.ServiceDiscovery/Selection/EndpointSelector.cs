@@ -29,29 +29,29 @@ internal sealed class EndpointSelector(
     /// <summary>Selects the endpoints.</summary>
     /// <returns>
     /// The endpoints, ordered by id. Tasks that will stop are included only if no other task can respond. The same applies to tasks on nodes
-    /// that are DOWN, because often only the agent of such a node has stopped.
+    /// that are DOWN, because often only the agent of such a node has stopped, and to tasks inside a program that seems to have ended.
     /// </returns>
     public IReadOnlyList<SwarmEndpoint> Select(IReadOnlyCollection<ApiTask> tasks)
     {
-        Add(tasks, static (standing, node) => standing == TaskStanding.Ready && EndpointFacts.IsUp(node));
+        Add(tasks, static (standing, isLost) => standing == TaskStanding.Ready && !isLost);
         if (_found.Count == 0)
         {
-            Add(tasks, static (standing, node) => standing == TaskStanding.Draining && EndpointFacts.IsUp(node));
+            Add(tasks, static (standing, isLost) => standing == TaskStanding.Draining && !isLost);
         }
 
         if (_found.Count == 0)
         {
-            Add(tasks, static (standing, node) => standing != TaskStanding.None && !EndpointFacts.IsUp(node));
+            Add(tasks, static (standing, isLost) => standing != TaskStanding.None && isLost);
         }
 
         return [.. _found.Values];
     }
 
-    private void Add(IEnumerable<ApiTask> tasks, Func<TaskStanding, Node, bool> isUsed)
+    private void Add(IEnumerable<ApiTask> tasks, Func<TaskStanding, bool, bool> isUsed)
     {
         foreach (ApiTask task in tasks)
         {
-            if (nodes.TryGetValue(task.NodeId, out Node? node) && isUsed(EndpointFacts.GetStanding(task), node))
+            if (nodes.TryGetValue(task.NodeId, out Node? node) && isUsed(EndpointFacts.GetStanding(task), node.HasLost(task)))
             {
                 Add(task, node);
             }

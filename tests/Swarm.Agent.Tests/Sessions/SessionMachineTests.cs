@@ -117,6 +117,43 @@ public sealed class SessionMachineTests
         Assert.InRange(lost.Wait, TimeSpan.Zero, TimeSpan.FromMilliseconds(100));
     }
 
+    [Fact]
+    public void Step_SessionThatWorkedForASecondIsLost_ReturnsAtOnce()
+    {
+        for (int i = 0; i < 8; i++)
+        {
+            Fail(Opening(started: i > 0));
+        }
+
+        int epoch = Opened(started: true);
+        _now += TimeSpan.FromSeconds(1);
+        Lost(epoch, out SessionOutput.Lost lost);
+        Assert.InRange(lost.Wait, TimeSpan.Zero, TimeSpan.FromMilliseconds(100));
+    }
+
+    [Fact]
+    public void Step_SeveralManagers_ChangesTheManagerAfterAFailure_AndKeepsItForANewDescription()
+    {
+        var machine = new SessionMachine(Samples.Options(), Samples.Managers("a:1", "b:1", "c:1"), Samples.Random(1));
+        SessionOutput.Open Open() => Assert.IsType<SessionOutput.Open>(Step(machine, new SessionInput.Described(Description))[^1]);
+        Step(machine, new SessionInput.Started());
+        SessionOutput.Open open = Open();
+        for (int i = 0; i < 20; i++)
+        {
+            string manager = open.Manager;
+            Step(machine, new SessionInput.MessageReceived(open.Epoch, Message("s1")));
+            Step(machine, new SessionInput.Reopen());
+            open = Open();
+            Assert.Equal(manager, open.Manager);
+
+            Step(machine, new SessionInput.PartEnded(open.Epoch, SessionPart.Session, StatusCode.Unavailable, "gone"));
+            _now = machine.NextDue!.Value;
+            Step(machine, new SessionInput.Ticked());
+            open = Open();
+            Assert.NotEqual(manager, open.Manager);
+        }
+    }
+
     /// <summary>Otherwise, the node would connect many times per second to a manager that ends each session.</summary>
     [Fact]
     public void Step_SessionsThatEndImmediately_WaitLongerAndLonger()

@@ -56,6 +56,16 @@ public sealed class AddLeaderOnlyTests : IDisposable
         Assert.Throws<InvalidOperationException>(() => node.AddLeaderOnly<Invoices>("more invoices"));
     }
 
+    [Theory]
+    [InlineData(5.9)]
+    [InlineData(15.1)]
+    public void LeaseDuration_OutOfRange_IsRejected(double seconds)
+    {
+        var options = new SwarmNodeOptions { LeaseDuration = TimeSpan.FromSeconds(seconds) };
+
+        Assert.Contains("from 6 s to 15 s", Assert.Throws<SwarmException>(options.Validate).Message, StringComparison.Ordinal);
+    }
+
     private async Task<long> RunAsync()
     {
         string term = "";

@@ -8,7 +8,8 @@ namespace Swarm.Hosting.Tests.Leases;
 public sealed class LeaseMachineTests
 {
     private static readonly DateTimeOffset Begin = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
-    private readonly LeaseMachine _machine = new(["a"]);
+    private static readonly LeaseTimes Times = LeaseTimes.Default;
+    private readonly LeaseMachine _machine = new(["a"], Times);
     private DateTimeOffset _now = Begin;
 
     [Fact]
@@ -17,7 +18,7 @@ public sealed class LeaseMachineTests
         Assert.Equal(["a"], Call(Step(new LeaseInput.Ticked())).Names);
 
         Assert.Equal([new LeaseOutput.Start("a", 7)], Respond(7));
-        _now += LeaseTimes.RenewInterval;
+        _now += Times.RenewInterval;
 
         Assert.Equal(["a"], Call(Step(new LeaseInput.Ticked())).Names);
         Assert.Empty(Respond(7));
@@ -29,7 +30,19 @@ public sealed class LeaseMachineTests
         Step(new LeaseInput.Ticked());
 
         Assert.Empty(Respond(null));
-        Assert.Equal(Begin + LeaseTimes.RenewInterval, _machine.NextDue);
+        Assert.Equal(Begin + LeaseTimes.WaitInterval, _machine.NextDue);
+    }
+
+    [Theory]
+    [InlineData(1.25, 1.25)]
+    [InlineData(5.5, 3)]
+    public void NotGranted_LeaseOfTheOtherHolderEndsSoon_TriesAgainAtItsEnd(double freeAfter, double expected)
+    {
+        Step(new LeaseInput.Ticked());
+
+        Step(new LeaseInput.Responded([], TimeSpan.FromSeconds(freeAfter)));
+
+        Assert.Equal(Begin.AddSeconds(expected), _machine.NextDue);
     }
 
     [Fact]
@@ -39,15 +52,15 @@ public sealed class LeaseMachineTests
         DateTimeOffset stopped = RunWithoutResponses<LeaseOutput.Stop>();
         DateTimeOffset overdue = RunWithoutResponses<LeaseOutput.ReportOverdue>();
 
-        Assert.Equal((Begin + LeaseTimes.StopAfter, Begin + LeaseTimes.EndAfter), (stopped, overdue));
-        Assert.True(overdue < Begin + LeaseRules.Duration);
+        Assert.Equal((Begin + Times.StopAfter, Begin + Times.EndAfter), (stopped, overdue));
+        Assert.True(overdue < Begin + Times.Duration);
     }
 
     [Fact]
     public void LateResponse_DoesNotStartWork()
     {
         Step(new LeaseInput.Ticked());
-        _now += LeaseTimes.StopAfter;
+        _now += Times.StopAfter;
 
         Assert.DoesNotContain(Respond(7), static output => output is LeaseOutput.Start);
     }
@@ -97,7 +110,7 @@ public sealed class LeaseMachineTests
     public void LeaseOfAnotherNode_StopsTheWork()
     {
         StartWork();
-        _now += LeaseTimes.RenewInterval;
+        _now += Times.RenewInterval;
         Step(new LeaseInput.Ticked());
 
         Assert.Equal([new LeaseOutput.Stop("a", IsShutdown: false)], Respond(null));
@@ -107,7 +120,7 @@ public sealed class LeaseMachineTests
     public void LeaseOfANewTerm_StopsTheWorkOfTheOldTerm()
     {
         StartWork();
-        _now += LeaseTimes.RenewInterval;
+        _now += Times.RenewInterval;
         Step(new LeaseInput.Ticked());
 
         // Another node may have had the lease in the meantime.
@@ -120,7 +133,7 @@ public sealed class LeaseMachineTests
         StartWork();
         Step(new LeaseInput.WorkEnded("a", HasFailed: false));
         Respond(null);
-        _now += LeaseTimes.RenewInterval;
+        _now += LeaseTimes.WaitInterval;
         Step(new LeaseInput.Ticked());
 
         // A new leader does not know that the lease was lost.

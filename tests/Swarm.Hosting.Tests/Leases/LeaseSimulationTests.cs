@@ -4,7 +4,7 @@ namespace Swarm.Hosting.Tests.Leases;
 /// <summary>Tests both sides of leases together, with real Raft members, simulated time and faults.</summary>
 public sealed class LeaseSimulationTests
 {
-    private static readonly TimeSpan AllowedStopTime = LeaseTimes.EndAfter - LeaseTimes.StopAfter;
+    private static readonly TimeSpan AllowedStopTime = LeaseTimes.Default.EndAfter - LeaseTimes.Default.StopAfter;
 
     public static TheoryData<ulong> Seeds => [.. Enumerable.Range(1, TestSeeds.Of(40)).Select(static seed => (ulong)seed)];
 

@@ -11,7 +11,8 @@ namespace Swarm.Hosting.Tests.Leases;
 
 /// <summary>
 /// Three managers with a replicated log, and four nodes that all have the same leader-only work. Managers and nodes crash and lose their
-/// network. The clocks of the nodes run up to 10 % too fast or too slow. The world records each time that work runs on two nodes.
+/// network. The clocks of the nodes run up to 10 % too fast or too slow. One node has longer leases than the others. The world
+/// records each time that work runs on two nodes.
 /// </summary>
 internal sealed class LeaseWorld
 {
@@ -116,7 +117,8 @@ internal sealed class LeaseWorld
             (term, stop) => RunAsync(host, mailboxes.Time, term, stop),
             mailboxes,
             $"program {_programs++}",
-            NullLogger.Instance);
+            NullLogger.Instance,
+            node == LastNode ? new LeaseTimes(LeaseRules.Duration) : LeaseTimes.Default);
         runner.Start();
     }
 

@@ -37,6 +37,9 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
         {
             o.StateDirectory = _directory;
             o.Listen = Address;
+
+            // A busy machine must not stop leader-only work.
+            o.LeaseDuration = TimeSpan.FromSeconds(15);
         }));
         using IHost host = builder.Build();
         Node = host.Services.GetRequiredService<SwarmNode>();

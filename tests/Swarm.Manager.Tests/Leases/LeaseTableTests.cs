@@ -76,6 +76,25 @@ public sealed class LeaseTableTests
         Assert.Equal(5, table.Renew("held", First, Begin + TimeSpan.FromSeconds(1)));
     }
 
+    // Holders and leaders of earlier versions store no duration.
+    [Theory]
+    [InlineData(6000u, 6)]
+    [InlineData(0u, 15)]
+    public void Lease_LastsAsLongAsItsHolderAssumes_AlsoForANewLeader(uint durationMs, int seconds)
+    {
+        var first = new LeaseTable([], Begin);
+        first.Grant("a", First, 5, Begin, durationMs);
+        var stored = new Lease { NodeId = "node1", HolderId = "program1", Term = 5, DurationMs = durationMs };
+
+        Assert.All([first, new LeaseTable([KeyValuePair.Create("a", stored)], Begin)], table =>
+        {
+            Assert.Equal(TimeSpan.FromSeconds(seconds), table.GetTimeLeft("a", Second, Begin));
+            Assert.Equal(5, table.Renew("a", First, Begin.AddSeconds(1)));
+            Assert.False(table.TryReserve("a", Begin.AddSeconds(1 + seconds).AddTicks(-1)));
+            Assert.True(table.TryReserve("a", Begin.AddSeconds(1 + seconds)));
+        });
+    }
+
     private static LeaseTable Granted()
     {
         var table = new LeaseTable([], Begin);

@@ -60,6 +60,24 @@ public sealed class ClusterTablesTests
     }
 
     [Fact]
+    public void Find_ProgramOfANodeHasEnded_OnlyItsOtherTasksAreUsed()
+    {
+        ApiTask inside = Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]);
+        inside.Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = RuntimeNames.InProcess } };
+        _tables.Put(Make.Service("s1", "web"));
+        _tables.Put(inside);
+        _tables.Put(Make.Task("t2", "s1", "n1", reported: [Make.Port(8002, 8002)]));
+        _tables.TakeChanges();
+        Node ended = Make.Node("n1", "192.0.2.1", NodeStatus.Types.State.Disconnected);
+        ended.Status.Message = NodeShutdown.EndedMessage;
+
+        _tables.Put(ended);
+
+        Assert.True(_tables.TakeChanges().IsAll);
+        Assert.Equal(["t2 192.0.2.1:8002"], Find("web"));
+    }
+
+    [Fact]
     public void Find_PortOnTheHost_IsThePortThatTheTaskReports()
     {
         _tables.Put(Make.Service("s1", "web", Make.Port(80, 0, name: "http"), Make.Port(9000, 0, name: "admin")));

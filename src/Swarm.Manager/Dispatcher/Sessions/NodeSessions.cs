@@ -81,9 +81,13 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         session.IsRestarting = false;
         session.Stream = stream;
         session.Sending = SessionSending.Idle;
+        session.ExpectHeartbeat(TimeSpan.Zero, now);
         _byStream.Add(stream, session);
         return session;
     }
+
+    /// <summary>Checks whether a node has not connected since the change of leader, and still has time for that.</summary>
+    public bool IsExpected(string nodeId) => _byNode.GetValueOrDefault(nodeId) is { CanResume: true };
 
     /// <summary>Returns the session of a node.</summary>
     /// <exception cref="SwarmException">The node has no session, or the session id is wrong.</exception>
@@ -278,6 +282,12 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 /// <summary>The session of one node. A node keeps this object during a leadership term, also while it has no session.</summary>
 internal sealed class NodeSession(string nodeId)
 {
+    // Less than the time for which a node waits for a response.
+    private static readonly TimeSpan MaxHeartbeatDelay = TimeSpan.FromSeconds(2);
+
+    private DateTimeOffset? _heartbeatDue;
+    private bool _wasLate;
+
     public string NodeId => nodeId;
 
     /// <summary>The id of the session. Empty if the node has none.</summary>
@@ -311,6 +321,13 @@ internal sealed class NodeSession(string nodeId)
     public bool IsConnected => Stream != 0;
 
     public SessionSending Sending { get; set; }
+
+    /// <summary>Sets the time until the next heartbeat, after a heartbeat or a new stream.</summary>
+    public void ExpectHeartbeat(TimeSpan period, DateTimeOffset now) =>
+        (_wasLate, _heartbeatDue) = (now - _heartbeatDue > MaxHeartbeatDelay, now + period);
+
+    /// <summary>Checks whether the last heartbeat was late, or the next heartbeat is late.</summary>
+    public bool HasLateHeartbeat(DateTimeOffset now) => _wasLate || now - _heartbeatDue > MaxHeartbeatDelay;
 }
 
 /// <summary>The message that is being written to the stream of a session.</summary>

@@ -11,7 +11,8 @@ namespace Swarm.Orchestration.Slots;
 
 /// <summary>
 /// Lets a task continue if its node was DOWN, and returns before a replacement has started. Often, only the agent of the node was away. The
-/// node has not received the request to stop the task, because it gets its assignments only after this decision.
+/// node has not received the request to stop the task, because it gets its assignments only after this decision. The same applies to
+/// a task inside a program that only seemed to have ended.
 /// </summary>
 internal static class NodeReturn
 {
@@ -36,7 +37,7 @@ internal static class NodeReturn
         {
             if (task.DesiredState == TaskState.Shutdown && task.ObservedState() <= TaskState.Running
                 && GetMark(task) is { Length: 0 }
-                && head.Get<Node>(task.NodeId) is { } node && !NodeRules.IsDown(node))
+                && head.Get<Node>(task.NodeId) is { } node && !node.HasLost(task))
             {
                 return new SlotDecision(
                     new SlotInfo(SlotState.Active, task.NodeId, true), task, Write(task, slot, CanContinue(task, service, slot, head)), null);

@@ -20,6 +20,7 @@ internal static class NodeRules
         before is null || after is null
         || before.Status?.State != after.Status?.State
         || before.IsLeaving() != after.IsLeaving()
+        || before.HasEnded() != after.HasEnded()
         || before.Status?.Addr != after.Status?.Addr
         || before.Role != after.Role
         || !Equals(before.Spec, after.Spec)

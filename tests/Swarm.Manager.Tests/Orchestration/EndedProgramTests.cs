@@ -1,0 +1,37 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Orchestration.Tests.Support;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Orchestration.Tests;
+
+/// <summary>Tests the tasks of a node whose program has ended.</summary>
+public sealed class EndedProgramTests
+{
+    [Theory]
+    [InlineData(RuntimeNames.InProcess, "n2")]
+    [InlineData(RuntimeNames.Process, "n1")]
+    [InlineData(RuntimeNames.Docker, "n1")]
+    public async Task ProgramEnds_OnlyTasksInsideItAreReplaced_WithoutADelay(string runtime, string expectedNode)
+    {
+        await using var world = new World();
+        void Describe(Api.Objects.Node node) => node.Description.Engine = new EngineDescription
+        {
+            EngineVersion = "1",
+            Plugins = { new PluginDescription { Type = RuntimeNames.PluginType, Name = runtime } },
+        };
+        ServiceSpec spec = TestSpecs.Replicated("web", 1);
+        spec.Task = runtime == RuntimeNames.Docker ? spec.Task : new TaskSpec { Generic = new GenericRuntimeSpec { Kind = runtime } };
+        world.AddNode("n1", Describe);
+        string id = world.CreateService(spec);
+        world.RunAgents();
+        world.AddNode("n2", Describe);
+
+        world.TakeDown("n1", NodeState.Disconnected);
+        world.ChangeNode("n1", static n => n.WithStatus(new NodeStatus { State = NodeState.Disconnected, Message = NodeShutdown.EndedMessage }));
+        world.RunAgents();
+
+        Assert.Equal(expectedNode, Assert.Single(world.Running(id)).NodeId);
+    }
+}
