@@ -11,6 +11,8 @@
 #   converge [RUNS] [NODES] [TASKS]
 #                             the time until an in-process cluster runs all tasks of a service (default: 20 runs, 3 nodes, 300 tasks)
 #   inproc [TASKS] [ROUNDS]   tasks inside the host program: the time until all run, and the memory for each (default: 10000 tasks, 5 rounds)
+#   failover [KILLS]          kill -9 in a cluster of three processes under load: the time until copies and leader-only work run again, and
+#                             failed calls (default: 100 kills of the leader and 100 of a follower, about one hour)
 #   docker [--runs N] [--replicas N] [--rounds N]
 #                             the start of containers: Engine API, docker run, our executor, our service, a service of the engine's own swarm mode
 #   waiting-clients [--clients N] [--services N] [--seconds N] [--rounds N]
@@ -42,6 +44,7 @@ bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
 bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }
 bench_converge() { calibrate 1; exec "$scenarios" converge "$@"; }
 bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
+bench_failover() { calibrate 1; exec "$scenarios" failover "$@"; }
 bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
 

@@ -11,6 +11,10 @@ switch (args)
         return await Converge.ConvergeScenario.RunAsync(rest);
     case ["docker", .. string[] rest]:
         return await DockerLoad.DockerScenario.RunAsync(rest);
+    case ["failover", .. string[] rest]:
+        return await Failover.FailoverScenario.RunAsync(rest);
+    case ["failover-host", string directory, string listen, string join, string token]:
+        return await Failover.FailoverHost.RunAsync(directory, listen, join, token);
     case ["inproc", .. string[] rest]:
         return await InProcessLoad.InProcessScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:
