@@ -13,6 +13,7 @@ public sealed class NodeInfo
     private readonly Dictionary<string, int> _activeByService = new(StringComparer.Ordinal);
     private readonly Dictionary<(PortConfig.Types.Protocol, uint), int> _hostPorts = [];
     private readonly GenericLedger _generic = new();
+    private Dictionary<string, int>? _endingByService;
     private Int128 _reservedNanoCpus;
     private Int128 _reservedMemoryBytes;
 
@@ -37,6 +38,7 @@ public sealed class NodeInfo
     public bool IsReady { get; private set; }
 
     /// <summary>Gets the number of active tasks on the node (<see cref="TaskStates.IsActive"/>).</summary>
+    /// <remarks>On a manager, a running task does not count while its replacement starts.</remarks>
     public int ActiveTasks { get; private set; }
 
     /// <summary>Gets the free CPU, in billionths of a processor. Negative if tasks reserve more than the node has.</summary>
@@ -55,6 +57,10 @@ public sealed class NodeInfo
 
     /// <summary>The nodes with which this node can share networks. It stays the same while a node is unknown, because its tasks remain.</summary>
     internal NetworkReach Reach { get; private set; }
+
+    /// <summary>Whether all tasks must leave the node: it is drained or down, or its host is shutting down.</summary>
+    internal bool LosesItsTasks =>
+        Node.Spec?.Availability == NodeSpec.Types.Availability.Drain || Node.Status?.State == NodeStatus.Types.State.Down || Node.IsLeaving();
 
     /// <summary>Whether the node has reported a problem, for example a full disk.</summary>
     internal bool HasProblem { get; private set; }
@@ -79,7 +85,7 @@ public sealed class NodeInfo
     public string? GetLabel(string name) =>
         Node.Spec?.Annotations is { } annotations && annotations.Labels.TryGetValue(name, out string? value) ? value : null;
 
-    /// <summary>Gets the number of active tasks of one service on the node.</summary>
+    /// <summary>Gets the number of active tasks of one service on the node. They count as for <see cref="ActiveTasks"/>.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <returns>The number of tasks.</returns>
     public int ActiveTasksOf(string serviceId) => _activeByService.GetValueOrDefault(serviceId);
@@ -100,6 +106,9 @@ public sealed class NodeInfo
     /// <param name="name">The name.</param>
     /// <returns>True if a task uses it.</returns>
     public bool IsClaimed(string kind, string name) => _generic.IsClaimed(kind, name);
+
+    /// <summary>Gets the number of tasks of one service that still run, but are not in <see cref="ActiveTasksOf"/> because they end soon.</summary>
+    internal int EndingTasksOf(string serviceId) => _endingByService?.GetValueOrDefault(serviceId) ?? 0;
 
     internal IReadOnlyList<GenericResource> ChooseGenericResources(ApiTask task) =>
         TaskDemands.Generic(task) is { Count: > 0 } demands ? _generic.Choose(Node.Description?.Resources, demands) : [];
@@ -152,6 +161,9 @@ public sealed class NodeInfo
             Tally.Add(_activeByService, serviceId, sign);
         }
     }
+
+    /// <summary>Adds a task that ends soon to the counters (sign 1) or removes it (sign -1).</summary>
+    internal void CountEnding(string serviceId, int sign) => Tally.Add(_endingByService ??= new(StringComparer.Ordinal), serviceId, sign);
 
     private void CountFree()
     {

@@ -166,12 +166,8 @@ public sealed class NodeSet
         node.Book(task, 1);
         Networks.Book(task, node.Reach, 1);
         Volumes.Book(task, 1);
-        _tasks.Add(task.Id, new Placed(node, task, active));
-        if (active)
-        {
-            CountActive(node, task.ServiceId, 1);
-        }
-
+        _tasks.Add(task.Id, placed = new Placed(node, task, active));
+        CountTask(placed, 1);
         return freed;
     }
 
@@ -188,11 +184,7 @@ public sealed class NodeSet
         placed.Node.Book(placed.Task, -1);
         Networks.Book(placed.Task, placed.Node.Reach, -1);
         Volumes.Book(placed.Task, -1);
-        if (placed.IsActive)
-        {
-            CountActive(placed.Node, placed.Task.ServiceId, -1);
-        }
-
+        CountTask(placed, -1);
         DropIfEmpty(placed.Node);
         NodeChangeKinds tasks = placed.IsActive ? NodeChangeKinds.ServiceTasks : NodeChangeKinds.None;
         NodeChangeKinds freed = NodeChangeKinds.Capacity | NodeChangeKinds.HostPorts | tasks;
@@ -210,6 +202,22 @@ public sealed class NodeSet
     /// <summary>Removes a cluster volume.</summary>
     /// <param name="volumeId">The id of the volume.</param>
     public void RemoveVolume(string volumeId) => Volumes.Remove(volumeId);
+
+    /// <summary>
+    /// Sets whether a task will end soon. Such a task does not count for spreading, but still for all limits. Ignores an unknown task.
+    /// </summary>
+    internal void SetEnding(string taskId, bool isEnding)
+    {
+        if (_tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding != isEnding)
+        {
+            CountTask(placed, -1);
+            placed.IsEnding = isEnding;
+            CountTask(placed, 1);
+        }
+    }
+
+    /// <summary>Gets whether a task will end soon. See <see cref="SetEnding"/>.</summary>
+    internal bool IsEnding(string taskId) => _tasks.TryGetValue(taskId, out Placed? placed) && placed.IsEnding;
 
     /// <summary>Gets the ready nodes with active tasks of a service.</summary>
     internal ServiceNodes NodesOf(string serviceId) => _services.NodesOf(serviceId);
@@ -245,13 +253,26 @@ public sealed class NodeSet
     // A task that must stop keeps its resources until its work has ended.
     private NodeChange SetActive(Placed placed, bool isActive)
     {
+        CountTask(placed, -1);
         placed.IsActive = isActive;
-        CountActive(placed.Node, placed.Task.ServiceId, isActive ? 1 : -1);
+        CountTask(placed, 1);
         return isActive ? NodeChange.None : new NodeChange(placed.Node.Id, NodeChangeKinds.ServiceTasks, placed.Task.ServiceId);
     }
 
-    private void CountActive(NodeInfo node, string serviceId, int sign)
+    private void CountTask(Placed placed, int sign)
     {
+        if (!placed.IsActive)
+        {
+            return;
+        }
+
+        (NodeInfo node, string serviceId) = (placed.Node, placed.Task.ServiceId);
+        if (placed.IsEnding)
+        {
+            node.CountEnding(serviceId, sign);
+            return;
+        }
+
         Unlist(node);
         node.CountActive(serviceId, sign);
         List(node);
@@ -319,6 +340,8 @@ public sealed class NodeSet
         public NodeInfo Node { get; } = node;
 
         public bool IsActive { get; set; } = isActive;
+
+        public bool IsEnding { get; set; }
 
         public ApiTask Task { get; set; } = task;
     }

@@ -21,14 +21,14 @@ internal sealed class PreferenceTree : ICandidates
         foreach (NodeInfo node in group.Nodes.Nodes)
         {
             Branch branch = _root;
-            int tasks = group.ServiceTasksOf(node);
+            int tasks = node.IsReady || !node.LosesItsTasks ? group.ServiceTasksOf(node) : 0;
             foreach (NodeAttribute label in labels)
             {
                 branch.Tasks += tasks;
                 branch = branch.Child(label.Of(node.Node) ?? "");
             }
 
-            // Tasks on nodes that do not accept new tasks count too, because the branch already has them.
+            // Tasks on nodes that do not accept new tasks count too, unless they must leave their node.
             branch.Tasks += tasks;
             if (node.IsReady)
             {

@@ -94,10 +94,13 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         string label = labels[0]["node.labels.".Length..];
         string Branch(Node node) => node.Spec.Annotations.Labels.TryGetValue(label, out string? value) ? value : "";
         string branch = fitting.Select(Branch).Distinct()
-            .OrderBy(b => all.Where(n => Branch(n) == b).Sum(n => ActiveOn(n).Count(t => t.ServiceId == task.ServiceId)))
+            .OrderBy(b => all.Where(n => Branch(n) == b && KeepsTasks(n)).Sum(n => ActiveOn(n).Count(t => t.ServiceId == task.ServiceId)))
             .ThenBy(b => b, StringComparer.Ordinal).First();
         return Best(task, labels[1..], [.. all.Where(n => Branch(n) == branch)], [.. fitting.Where(n => Branch(n) == branch)]);
     }
+
+    private static bool KeepsTasks(Node node) =>
+        node.Status.State != NodeStatus.Types.State.Down && node.Spec.Availability != NodeSpec.Types.Availability.Drain;
 
     private IEnumerable<ApiTask> HoldersOn(Node node) =>
         _tasks.Where(t => t.NodeId == node.Id && t.Status.State >= TaskState.Assigned && t.Status.State <= TaskState.Running);

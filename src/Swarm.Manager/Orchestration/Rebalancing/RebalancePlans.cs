@@ -47,6 +47,7 @@ internal static class RebalancePlans
             nodes.AddOrUpdateTask(task, now);
         }
 
+        new EndingTasks(nodes).Load(state);
         var plan = new RebalancePlan();
         var movable = new List<ApiTask>();
         foreach (Service service in state.All<Service>().OrderBy(static s => s.Id, StringComparer.Ordinal))
@@ -62,7 +63,7 @@ internal static class RebalancePlans
                 continue;
             }
 
-            movable.AddRange(state.TasksByService(service.Id).Where(t => CanMove(t, service, state)));
+            movable.AddRange(state.TasksByService(service.Id).Where(t => CanMove(t, service, state) && !nodes.IsEnding(t.Id)));
         }
 
         NodeTaskCount[] counts = [.. nodes.Nodes.Where(static n => n.IsReady).OrderBy(static n => n.Id, StringComparer.Ordinal)

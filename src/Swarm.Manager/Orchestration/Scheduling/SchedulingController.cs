@@ -20,6 +20,7 @@ namespace Swarm.Orchestration;
 internal sealed class SchedulingController : IController
 {
     private readonly PlacementQueue _queue;
+    private readonly EndingTasks _ending;
     private readonly WorkQueue<string> _unwanted = new();
     private readonly PluginComparison _plugins = new();
 
@@ -28,8 +29,11 @@ internal sealed class SchedulingController : IController
     /// The options. Only the options for placement are used: they contain the placement plugins. Null means the defaults.
     /// </param>
     /// <exception cref="ArgumentException">An option is out of its range.</exception>
-    public SchedulingController(OrchestrationOptions? options = null) =>
+    public SchedulingController(OrchestrationOptions? options = null)
+    {
         _queue = new PlacementQueue((options ?? new OrchestrationOptions()).Placement);
+        _ending = new EndingTasks(_queue.Nodes);
+    }
 
     public string Name => "scheduler";
 
@@ -43,6 +47,7 @@ internal sealed class SchedulingController : IController
         context.ForEach<Node>(NodeChanged);
         context.ForEach<Volume>(_queue.VolumeChanged);
         context.ForEach<ApiTask>(task => Enqueue(task, context.Now));
+        _ending.Load(context.Head);
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -70,6 +75,7 @@ internal sealed class SchedulingController : IController
                 break;
         }
 
+        _ending.OnChanged(change, head);
         _queue.ObjectChanged(change.Old, change.New);
     }
 
