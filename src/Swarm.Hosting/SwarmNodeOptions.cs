@@ -168,6 +168,24 @@ public sealed class SwarmNodeOptions
     public IDictionary<string, string> EngineLabels { get; private set; } = new SortedDictionary<string, string>(StringComparer.Ordinal);
 
     /// <summary>
+    /// Gets or sets whether the work of <c>AddWork</c> and <c>AddLeaderOnly</c> spreads by itself, for example after a host has joined.
+    /// Use the same value on all hosts. The node reports it in one of its <see cref="EngineLabels"/>.
+    /// </summary>
+    /// <value>Default: <see cref="RebalanceMode.Automatic"/>.</value>
+    public RebalanceMode Rebalance
+    {
+        get => EngineLabels.ContainsKey(RebalanceLabels.Engine) ? RebalanceMode.Never : RebalanceMode.Automatic;
+        set
+        {
+            EngineLabels.Remove(RebalanceLabels.Engine);
+            if (value == RebalanceMode.Never)
+            {
+                EngineLabels[RebalanceLabels.Engine] = RebalanceLabels.Never;
+            }
+        }
+    }
+
+    /// <summary>
     /// Gets or sets the generic resources of this machine, for example <c>gpu=GPU-1</c>, <c>fuse=/dev/fuse</c> or <c>license=3</c>. Tasks
     /// can reserve them. Containers get the devices of the names that they reserved.
     /// </summary>

@@ -23,6 +23,14 @@ public static class RebalanceLabels
     /// <summary>The label of a task that replaces a running task on another node. Its value is the id of the other task.</summary>
     internal const string Replaces = "swarm.ext.v1.replaces";
 
+    /// <summary>The engine label of a node whose work does not move by itself. Its value is <see cref="Never"/>.</summary>
+    internal const string Engine = "swarm.ext.v1.rebalance";
+
+    /// <summary>Gets whether work can move to and from a node without a request.</summary>
+    internal static bool AllowsAutomaticMoves(Api.Objects.Node node) =>
+        (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active
+        && node.Description?.Engine?.Labels.ContainsKey(Engine) != true;
+
     /// <summary>Gets the value of the label of a service.</summary>
     /// <param name="annotations">The annotations of the service, or null.</param>
     /// <returns>The value. Null if the service does not have the label.</returns>

@@ -42,7 +42,7 @@ internal sealed class NodeActions(Node node, ClusterSnapshot state)
     public PlannedAction Activate()
     {
         Require(_spec.Availability != Availability.Active, "is already active");
-        List<string> effects = [$"{_name} can get new tasks.", "Running tasks of other nodes do not move to it."];
+        List<string> effects = [$"{_name} can get new tasks.", "Running containers and processes do not move to it."];
         List<string> warnings = [];
         if (node.Status?.State != NodeStatus.Types.State.Ready)
         {

@@ -34,6 +34,8 @@ public static class SwarmBuilderWorkExtensions
     /// <para>The task ends when <c>ExecuteAsync</c> ends. If it throws an exception, the task fails with this reason. By default, the
     /// cluster starts a new task after 5 seconds in both cases.</para>
     /// <para>Add the same work on all hosts. Tasks run only on hosts whose program has the same version.</para>
+    /// <para>Copies move to hosts with fewer copies (<see cref="SwarmNodeOptions.Rebalance"/>). The new copy starts before the old copy
+    /// stops. To prevent this for one service, use <c>service => service.Rebalance(false)</c>.</para>
     /// </remarks>
     /// <exception cref="ArgumentException">The name is empty, the number of copies is negative, or the version is not valid.</exception>
     /// <exception cref="SwarmException">

@@ -12,7 +12,7 @@ namespace Swarm.Orchestration;
 /// <remarks>
 /// A new replica gets the lowest free slot. If a task ends, or its node is down, drained or removed, a new task replaces it in the same
 /// slot. The restart policy applies. Scaling down starts on the nodes with the most tasks of the service. Running tasks move to other nodes
-/// only on request (<see cref="RebalanceRequests"/>).
+/// only through <see cref="RebalanceRequests"/>.
 /// </remarks>
 /// <param name="options">The options. Null means the defaults.</param>
 internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = null) : ServiceOrchestrator(options)

@@ -57,7 +57,7 @@ public sealed class NodeActionsTests
             ["node-1 keeps its 1 task, and gets no new tasks."],
             Plan(1, [Samples.Node(1)], Samples.Task(_database, 1)).Pause().Preview.Effects);
         Assert.Equal(
-            ["node-1 can get new tasks.", "Running tasks of other nodes do not move to it."],
+            ["node-1 can get new tasks.", "Running containers and processes do not move to it."],
             Plan(1, [Samples.Node(1, availability: Availability.Drain)]).Activate().Preview.Effects);
     }
 

@@ -173,8 +173,8 @@ public sealed partial class ServiceBuilder
     public ServiceBuilder FollowConfig(string name, bool follow = true) => Follow(ResourceType.Config, name, follow);
 
     /// <summary>
-    /// Sets whether running tasks may move to another node when an operator requests equal nodes. A move starts the new task before the old
-    /// task stops.
+    /// Sets whether running tasks may move to another node when an operator requests equal nodes. The work of <c>AddWork</c> also moves
+    /// without a request. A move starts the new task before the old task stops.
     /// </summary>
     /// <param name="allowed">
     /// True: always. False: never, for example if two tasks of a slot must not run at the same time. Null, which is the default: only if

@@ -11,10 +11,11 @@ using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
 namespace Swarm.Orchestration.Rebalancing;
 
-/// <summary>Makes the requested moves of tasks, a few at a time. Does nothing without a request. Not thread-safe.</summary>
+/// <summary>Makes the requested moves of tasks, a few at a time. Not thread-safe.</summary>
 /// <remarks>
-/// It only creates the new task, with a label that names the old task. The orchestrator stops the old task when the new task runs
-/// (<see cref="SlotPlanner"/>). If a new task fails, no more moves start.
+/// A request comes from a user, or from <see cref="AutomaticMoves"/>.
+/// The controller only creates the new task, with a label that names the old task. The orchestrator stops the old task when the new
+/// task runs (<see cref="SlotPlanner"/>). If a new task fails, no more moves start.
 /// </remarks>
 /// <param name="options">The options, with the time that a new task has to run.</param>
 internal sealed class RebalanceController(OrchestrationOptions options) : IController
@@ -27,16 +28,22 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
 
     private const string TimerKey = "next";
 
+    private readonly AutomaticMoves _automatic = new(options.Placement);
     private RebalanceStatus? _active;
     private DateTimeOffset _lastProgress;
     private bool _hasTimer;
 
     public string Name => "rebalancing";
 
-    public void Initialize(IControllerInitContext context) => Load(context.Head.GetByName<Resource>(RebalanceRequests.StatusName));
+    public void Initialize(IControllerInitContext context)
+    {
+        _automatic.Initialize(context);
+        Load(context.Head.GetByName<Resource>(RebalanceRequests.StatusName));
+    }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
+        _automatic.OnChanged(change);
         if (change.Subject is Resource { Kind: RebalanceRequests.Kind, Annotations.Name: RebalanceRequests.StatusName })
         {
             Load(change.New as Resource);
@@ -67,7 +74,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
             _hasTimer = false;
         }
 
-        return false;
+        return !_automatic.TryRequest(context) || _active is not null;
     }
 
     private Action<IStoreTransaction>? Decide(RebalanceStatus status, IStoreReader head, DateTimeOffset now, out DateTimeOffset? due)
@@ -182,6 +189,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     private void Load(Resource? resource)
     {
         RebalanceStatus status = RebalanceRequests.Unpack<RebalanceStatus>(resource);
+        _automatic.OnProgress(status);
         _active = RebalanceRequests.IsActive(status) ? status : null;
         _lastProgress = resource?.Meta?.UpdatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
     }

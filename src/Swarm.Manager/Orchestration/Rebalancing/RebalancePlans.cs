@@ -4,6 +4,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Scheduling;
+using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Scheduler;
 using Swarm.Store;
@@ -25,16 +26,26 @@ internal static class RebalancePlans
     /// <param name="maxMoves">The maximum number of moves.</param>
     /// <param name="now">The current time.</param>
     /// <param name="placement">The options of the scheduler, with its plugins. Null means the defaults.</param>
+    /// <param name="takesPart">
+    /// For a plan that no user requested: selects the nodes that can lose and get tasks. Such a plan does not count the tasks of jobs,
+    /// because other tasks would move back after each run.
+    /// </param>
     /// <returns>The moves, the number of tasks on each node, and the services whose tasks do not move.</returns>
     public static RebalancePlan Create(
-        IStoreReader state, IReadOnlyCollection<string> serviceIds, int maxMoves, DateTimeOffset now, PlacementOptions? placement = null)
+        IStoreReader state,
+        IReadOnlyCollection<string> serviceIds,
+        int maxMoves,
+        DateTimeOffset now,
+        PlacementOptions? placement = null,
+        Predicate<Node>? takesPart = null)
     {
         ArgumentNullException.ThrowIfNull(state);
         ArgumentNullException.ThrowIfNull(serviceIds);
         var nodes = new NodeSet(placement);
         foreach (Node node in state.All<Node>())
         {
-            nodes.AddOrUpdateNode(node);
+            bool isLeftOut = takesPart is not null && NodeRules.AcceptsTasks(node) && !takesPart(node);
+            nodes.AddOrUpdateNode(isLeftOut ? node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Pause)) : node);
         }
 
         foreach (Volume volume in state.All<Volume>())
@@ -45,6 +56,10 @@ internal static class RebalancePlans
         foreach (ApiTask task in state.All<ApiTask>())
         {
             nodes.AddOrUpdateTask(task, now);
+            if (takesPart is not null && task.JobIteration is not null)
+            {
+                nodes.SetEnding(task.Id, isEnding: true);
+            }
         }
 
         new EndingTasks(nodes).Load(state);

@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration.Slots;
+using Swarm.Orchestration.Work;
+using Swarm.Scheduler;
+using Swarm.Store;
+using ApiTask = Swarm.Api.Objects.Task;
+
+namespace Swarm.Orchestration.Rebalancing;
+
+/// <summary>Requests the moves that spread the services whose code is part of the host programs. Not thread-safe.</summary>
+/// <remarks>
+/// The constraint for the version of the program identifies these services. So their specs need no setting, and an upgrade does not
+/// change them. Only the delays are kept in memory. A new leader starts with the first delay.
+/// </remarks>
+/// <param name="placement">The options of the scheduler, with its plugins.</param>
+internal sealed class AutomaticMoves(PlacementOptions placement)
+{
+    private const string TimerKey = "automatic";
+    private const int MaxMoves = 100;
+    private const int MaxParallel = 3;
+
+    // A plan waits until nothing has changed for some time. In a cluster that always changes, it waits only for this time.
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(1);
+
+    private readonly HashSet<string> _services = new(StringComparer.Ordinal);
+    private readonly MoveDelays _delays = new();
+
+    // The nodes that have started to accept tasks, and the nodes that got tasks from the current request. Their delays must start.
+    private readonly HashSet<string> _arrived = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _targets = new(StringComparer.Ordinal);
+    private bool _hasChanged;
+    private DateTimeOffset? _firstChange;
+    private DateTimeOffset? _due;
+
+    public void Initialize(IControllerInitContext context) => context.ForEach<Service>(service => Track(service.Id, service));
+
+    public void OnChanged(in StoreChange change)
+    {
+        switch (change.Subject)
+        {
+            case ApiTask task:
+                _hasChanged |= _services.Contains(task.ServiceId);
+                break;
+            case Service service:
+                Track(service.Id, change.New as Service);
+                break;
+            case Node node when change.Action == ChangeAction.Remove:
+                _delays.Remove(node.Id);
+                break;
+            case Node node when _services.Count > 0 && NodeRules.CanAffectTasks(change.Old as Node, node):
+                _hasChanged = true;
+                if (NodeRules.AcceptsTasks(node) && !(change.Old is Node old && NodeRules.AcceptsTasks(old)))
+                {
+                    _arrived.Add(node.Id);
+                }
+
+                break;
+        }
+    }
+
+    /// <summary>Records the progress of a request.</summary>
+    public void OnProgress(RebalanceStatus status)
+    {
+        _targets.UnionWith(status.InProgress.Select(static m => m.Move.ToNodeId));
+        _hasChanged = true;
+    }
+
+    /// <summary>Requests moves, if a plan is due and has some. Call it only while no request is active.</summary>
+    /// <returns>False if the turn has no room for the request.</returns>
+    public bool TryRequest(IControllerContext context)
+    {
+        DateTimeOffset now = context.Now;
+        StartDelays(_targets, context, hasMoved: true);
+        StartDelays(_arrived, context, hasMoved: false);
+        if (_services.Count == 0)
+        {
+            (_hasChanged, _firstChange, _due) = (false, null, null);
+            return true;
+        }
+
+        if (_hasChanged)
+        {
+            DateTimeOffset limit = (_firstChange ??= now).After(MaxWait), quiet = now.After(MoveDelays.First);
+            (_hasChanged, _due) = (false, quiet < limit ? quiet : limit);
+        }
+
+        if (_due <= now)
+        {
+            (_firstChange, _due) = (null, _delays.GetNextEnd(now));
+            if (Plan(context) is { Count: > 0 } moves && !context.TryUpdate(tx => RebalanceRequests.Start(tx, moves, MaxParallel)))
+            {
+                _due = now;
+                return false;
+            }
+        }
+
+        if (_due is { } due)
+        {
+            context.SetTimer(TimerKey, due);
+        }
+
+        return true;
+    }
+
+    // A task that must not restart would lose its work.
+    private static bool Spreads(Service? service) =>
+        service?.Spec is { Replicated: not null, Task.Placement: { } rules } spec
+        && spec.Task.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
+        && rules.Constraints.Any(static c => c.StartsWith(ProgramLabels.ConstraintPrefix, StringComparison.Ordinal));
+
+    private void Track(string id, Service? service)
+    {
+        if (Spreads(service))
+        {
+            _services.Add(id);
+            _hasChanged = true;
+        }
+        else
+        {
+            _services.Remove(id);
+        }
+    }
+
+    private void StartDelays(HashSet<string> nodeIds, IControllerContext context, bool hasMoved)
+    {
+        foreach (string id in nodeIds)
+        {
+            if (context.Head.Get<Node>(id) is not null)
+            {
+                _delays.Start(id, context.Now, hasMoved);
+            }
+        }
+
+        nodeIds.Clear();
+    }
+
+    private IReadOnlyCollection<TaskMove> Plan(IControllerContext context)
+    {
+        try
+        {
+            return RebalancePlans.Create(context.Head, _services, MaxMoves, context.Now, placement, TakesPart).Moves;
+        }
+        catch (Exception e) when (context.TrySkip(context.Head.Get<Service>(_services.Min(StringComparer.Ordinal)!)!, e))
+        {
+            // The exception of a placement plugin must not end the leadership term.
+            return [];
+        }
+
+        bool TakesPart(Node node) => RebalanceLabels.AllowsAutomaticMoves(node) && !_delays.IsWaiting(node.Id, context.Now);
+    }
+}
