@@ -30,6 +30,8 @@ public static class SwarmBuilderLeaderOnlyExtensions
     /// nodes can do the same work for some time. The number of the <see cref="LeaderTerm"/> protects your data in this case.</para>
     /// <para>If the work throws an exception, it starts again after a few seconds, on any node. If it returns, it does not run again in the
     /// same term.</para>
+    /// <para>Work with several names spreads over the nodes (<see cref="SwarmNodeOptions.Rebalance"/>). Work that moves ends first, then
+    /// starts on the other node.</para>
     /// </remarks>
     /// <exception cref="ArgumentException">The name is not valid, or other work already has this name.</exception>
     /// <exception cref="InvalidOperationException">The program already has 100 names of leader-only work.</exception>

@@ -98,6 +98,11 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
                 long? term = responded.Leases.FirstOrDefault(held => held.Name == lease.Name)?.Term;
                 lease.OnResponse(term, _sent, _isShutdown, now, _outputs);
             }
+
+            if (responded.Move == lease.Name)
+            {
+                lease.Move(_outputs);
+            }
         }
     }
 
@@ -118,7 +123,8 @@ internal sealed class LeaseMachine(IEnumerable<string> names)
             .Select(static lease => new HeldLease { Name = lease.Name, Term = lease.Term })];
         if (wanted.Length > 0 || released.Length > 0)
         {
-            (_call, _sent) = (new LeaseOutput.Call(wanted, released), now);
+            string[] movable = [.. _leases.Where(lease => lease.CanMove && !_isShutdown).Select(static lease => lease.Name)];
+            (_call, _sent) = (new LeaseOutput.Call(wanted, released, movable), now);
             _outputs.Add(_call);
         }
     }
@@ -132,7 +138,8 @@ internal abstract record LeaseInput
 
     /// <summary>The leader responded to the last request.</summary>
     /// <param name="Leases">The leases that this node holds.</param>
-    internal sealed record Responded(IReadOnlyList<HeldLease> Leases) : LeaseInput;
+    /// <param name="Move">The lease that must move to another node. Empty if there is none.</param>
+    internal sealed record Responded(IReadOnlyList<HeldLease> Leases, string Move = "") : LeaseInput;
 
     /// <summary>The last request failed, or its time limit has passed.</summary>
     internal sealed record CallFailed : LeaseInput;
@@ -152,15 +159,17 @@ internal abstract record LeaseOutput
     /// <summary>Send a request to the leader. It ends with Responded or CallFailed.</summary>
     /// <param name="Names">The leases to renew or acquire.</param>
     /// <param name="Released">The leases to release, with the terms in which this node held them.</param>
-    internal sealed record Call(IReadOnlyList<string> Names, IReadOnlyList<HeldLease> Released) : LeaseOutput;
+    /// <param name="Movable">The leases that may move to or from this node.</param>
+    internal sealed record Call(IReadOnlyList<string> Names, IReadOnlyList<HeldLease> Released, IReadOnlyList<string> Movable) : LeaseOutput;
 
     /// <summary>Start the work. It ends with WorkEnded.</summary>
     internal sealed record Start(string Name, long Term) : LeaseOutput;
 
     /// <summary>Request the work to stop.</summary>
     /// <param name="Name">The name of the work.</param>
-    /// <param name="IsShutdown">True if the host is stopping. False if the lease could not be renewed.</param>
-    internal sealed record Stop(string Name, bool IsShutdown) : LeaseOutput;
+    /// <param name="IsShutdown">True if the host is stopping.</param>
+    /// <param name="IsMove">True if the work moves to another node. If both are false, the lease could not be renewed.</param>
+    internal sealed record Stop(string Name, bool IsShutdown, bool IsMove = false) : LeaseOutput;
 
     /// <summary>Report that the work ignores the stop request, and that another node can now start the same work.</summary>
     internal sealed record ReportOverdue(string Name) : LeaseOutput;

@@ -124,6 +124,10 @@ internal sealed class LeaseRunner : IAsyncDisposable
                 LeaseLog.WorkStops(_logger, stop.Name);
                 _runs[stop.Name].RequestStop();
                 break;
+            case LeaseOutput.Stop { IsMove: true } stop:
+                LeaseLog.WorkMoves(_logger, stop.Name);
+                _runs[stop.Name].RequestStop();
+                break;
             case LeaseOutput.Stop stop:
                 LeaseLog.LeaseLost(_logger, stop.Name, _problem.Length > 0 ? _problem : "another node holds the lease");
                 _runs[stop.Name].RequestStop();
@@ -152,13 +156,13 @@ internal sealed class LeaseRunner : IAsyncDisposable
         try
         {
             _connection ??= await _connect(_failures);
-            var request = new RenewRequest { HolderId = _holderId, Names = { call.Names }, Released = { call.Released } };
+            var request = new RenewRequest { HolderId = _holderId, Names = { call.Names }, Released = { call.Released }, Movable = { call.Movable } };
             DateTime deadline = (_mailbox.Time.GetUtcNow() + LeaseTimes.CallTimeout).UtcDateTime;
             RenewResponse response = await new Leases.LeasesClient(_connection.Invoker)
                 .RenewAsync(request, deadline: deadline, cancellationToken: _closing.Token);
             _problem = "";
             ReportRejection(response.Rejection);
-            result = new LeaseInput.Responded(response.Leases);
+            result = new LeaseInput.Responded(response.Leases, response.Move);
         }
         catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
         {
@@ -308,4 +312,8 @@ internal static partial class LeaseLog
 
     [LoggerMessage(EventId = 47, Level = LogLevel.Error, Message = "some leader-only work of this host cannot run: {Reason}")]
     public static partial void LeaseRejected(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 49, Level = LogLevel.Information,
+        Message = "stops the leader-only work {Work}, because it moves to a node with less leader-only work")]
+    public static partial void WorkMoves(ILogger logger, string work);
 }

@@ -42,6 +42,9 @@ internal sealed class WorkLease(string name)
     /// <summary>Gets whether the next request must release the lease.</summary>
     public bool MustRelease => _stage == Stage.Releasing;
 
+    /// <summary>Gets whether the lease may move to or from this node. Work that has returned would run again on the other node.</summary>
+    public bool CanMove => _stage is Stage.Idle or Stage.Running;
+
     /// <summary>Gets the time of the next change without an input. Null if there is none.</summary>
     public DateTimeOffset? NextDue => !IsInUse || _renewed is not { } renewed || _stage == Stage.Overdue ? null
         : renewed + (_stage == Stage.Stopping ? LeaseTimes.EndAfter : LeaseTimes.StopAfter);
@@ -94,6 +97,17 @@ internal sealed class WorkLease(string name)
         {
             (Term, _renewed, _stage) = (number, sent, Stage.Running);
             outputs.Add(new LeaseOutput.Start(name, number));
+        }
+    }
+
+    /// <summary>Stops the work, so that another node can run it. The lease is renewed until the work has ended.</summary>
+    /// <param name="outputs">Receives the actions to execute.</param>
+    public void Move(List<LeaseOutput> outputs)
+    {
+        if (_stage == Stage.Running)
+        {
+            _stage = Stage.Stopping;
+            outputs.Add(new LeaseOutput.Stop(name, IsShutdown: false, IsMove: true));
         }
     }
 

@@ -97,7 +97,7 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
             {
                 response.Leases.Add(new HeldLease { Name = name, Term = term });
             }
-            else if (table.TryReserve(name, received))
+            else if (table.Spreading.MayTake(name, caller, received) && table.TryReserve(name, received))
             {
                 free.Add(name);
             }
@@ -115,6 +115,9 @@ internal sealed class LeaseService : Api.Ext.Leases.LeasesBase
             }
         }
 
+        bool allowsMoves = _writer.Committed.Get<Api.Objects.Node>(caller.NodeId) is not { } node || RebalanceLabels.AllowsAutomaticMoves(node);
+        response.Move = table.Spreading.Report(
+            caller, [.. response.Leases.Select(static lease => lease.Name)], allowsMoves ? request.Names.Intersect(request.Movable) : [], received);
         if (response.Leases.Count > 0)
         {
             // If another manager was elected after the request was received, this manager must not promise anything.

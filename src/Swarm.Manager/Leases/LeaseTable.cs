@@ -28,6 +28,9 @@ internal sealed class LeaseTable
         }
     }
 
+    /// <summary>Gets the moves of leases between nodes.</summary>
+    public LeaseSpreading Spreading { get; } = new();
+
     /// <summary>Renews a lease.</summary>
     /// <param name="name">The name of the lease.</param>
     /// <param name="caller">The program that requests the renewal.</param>

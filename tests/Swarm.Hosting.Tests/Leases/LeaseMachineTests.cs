@@ -94,6 +94,32 @@ public sealed class LeaseMachineTests
     }
 
     [Fact]
+    public void Move_StopsTheWork_AndRenewsTheLeaseUntilTheWorkHasEnded()
+    {
+        StartWork();
+        _now = _machine.NextDue!.Value;
+        Assert.Equal(["a"], Call(Step(new LeaseInput.Ticked())).Movable);
+        Assert.Equal([new LeaseOutput.Stop("a", IsShutdown: false, IsMove: true)], Step(new LeaseInput.Responded([Held(7)], Move: "a")));
+
+        _now = _machine.NextDue!.Value;
+        LeaseOutput.Call call = Call(Step(new LeaseInput.Ticked()));
+        Assert.Equal(["a"], call.Names);
+        Assert.Empty(call.Released);
+        Assert.Empty(Step(new LeaseInput.Responded([Held(7)], Move: "a")));
+
+        Assert.Equal([Held(7)], Call(Step(new LeaseInput.WorkEnded("a", HasFailed: false))).Released);
+    }
+
+    [Fact]
+    public void Move_WorkHasReturned_KeepsTheLease()
+    {
+        StartWork();
+
+        Assert.Empty(Call(Step(new LeaseInput.WorkEnded("a", HasFailed: false))).Movable);
+        Assert.Empty(Step(new LeaseInput.Responded([Held(7)], Move: "a")));
+    }
+
+    [Fact]
     public void LeaseOfAnotherNode_StopsTheWork()
     {
         StartWork();
