@@ -38,6 +38,7 @@ internal sealed class SwarmNodeHostedService(
         await node.StartAsync(cancellationToken);
         if (node.Manager is null)
         {
+            declarer.EndStart();
             return;
         }
 

@@ -23,6 +23,9 @@ internal sealed class ProgramVersion : IComparable<ProgramVersion>
     /// </summary>
     public static ProgramVersion Current { get; } = Find(Assembly.GetEntryAssembly());
 
+    /// <summary>Gets whether this is 1.0.0, the version of a project that sets no version.</summary>
+    public bool IsDefault => _numbers is [1, 0, 0, 0] && _preRelease.Length == 0;
+
     /// <summary>Parses a version. The build number after a + is ignored.</summary>
     /// <returns>False if the text is not a version.</returns>
     public static bool TryParse(string? text, [NotNullWhen(true)] out ProgramVersion? version)

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Security.Cryptography;
 using Google.Protobuf;
 using Swarm.Api;
@@ -16,6 +17,12 @@ internal sealed class ServiceDeclaration
     /// declaration, even if an operator has changed the service.
     /// </summary>
     public const string Label = "swarm.ext.v1.declaration";
+
+    /// <summary>
+    /// The label with the start time of the program that wrote the service, in milliseconds since 1970. It exists only where versions do not
+    /// decide which program wins.
+    /// </summary>
+    public const string StartLabel = "swarm.ext.v1.declaration-start";
 
     private readonly ProgramVersion _version;
     private readonly string _digest;
@@ -65,16 +72,40 @@ internal sealed class ServiceDeclaration
             : label[1] == _digest ? DeclarationStatus.Current : DeclarationStatus.Changed;
     }
 
-    /// <summary>Replaces all settings of a service by the declared settings, if the declaration is newer.</summary>
-    public void ApplyTo(ServiceSpec stored)
+    /// <summary>
+    /// Gets whether the declaration replaces the service in the cluster. A higher version always does. During development, and with the
+    /// default version, nobody increases the version. There, the program that was started last wins.
+    /// </summary>
+    public bool Replaces(ServiceSpec stored, ProgramStart start) => GetStatus(stored) switch
     {
-        if (GetStatus(stored) != DeclarationStatus.Newer)
+        DeclarationStatus.Newer => true,
+        DeclarationStatus.Changed => IsUnversioned(start) && IsLater(start, stored),
+        DeclarationStatus.Outdated => start.IsDevelopment && IsLater(start, stored),
+        _ => false,
+    };
+
+    /// <summary>Creates the spec that this program writes to the cluster.</summary>
+    public ServiceSpec CreateSpec(ProgramStart start)
+    {
+        ServiceSpec spec = Spec.Clone();
+        if (IsUnversioned(start))
+        {
+            spec.Annotations.Labels[StartLabel] = start.Time.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+        }
+
+        return spec;
+    }
+
+    /// <summary>Replaces all settings of a service by the declared settings, if the declaration wins.</summary>
+    public void ApplyTo(ServiceSpec stored, ProgramStart start = default)
+    {
+        if (!Replaces(stored, start))
         {
             // Another manager has updated the service since it was read.
             return;
         }
 
-        (stored.Annotations, stored.Task, stored.Endpoint) = (Spec.Annotations, Spec.Task, Spec.Endpoint);
+        (stored.Annotations, stored.Task, stored.Endpoint) = (CreateSpec(start).Annotations, Spec.Task, Spec.Endpoint);
         (stored.Update, stored.Rollback) = (Spec.Update, Spec.Rollback);
         switch (Spec.ModeCase)
         {
@@ -93,6 +124,13 @@ internal sealed class ServiceDeclaration
         }
     }
 
+    private bool IsUnversioned(ProgramStart start) => start.IsDevelopment || _version.IsDefault;
+
+    // A program that starts now needs no clock. But a worker with old code can become a manager after weeks, and must not win then.
+    private static bool IsLater(ProgramStart start, ServiceSpec stored) => start.IsNow
+        || !long.TryParse(stored.Annotations.Labels.GetValueOrDefault(StartLabel), CultureInfo.InvariantCulture, out long other)
+        || start.Time.ToUnixTimeMilliseconds() > other;
+
     private static string GetDigest(ServiceSpec spec)
     {
         using var bytes = new MemoryStream();
@@ -104,6 +142,12 @@ internal sealed class ServiceDeclaration
         return Convert.ToHexStringLower(SHA256.HashData(bytes.ToArray()).AsSpan(0, 8));
     }
 }
+
+/// <summary>The start of the program that declares services.</summary>
+/// <param name="Time">The time of the start.</param>
+/// <param name="IsNow">True during the start. False if the node becomes a manager later.</param>
+/// <param name="IsDevelopment">True if the program runs in the environment Development.</param>
+internal readonly record struct ProgramStart(DateTimeOffset Time, bool IsNow, bool IsDevelopment);
 
 /// <summary>The relation between a declared service and the service with the same name in the cluster.</summary>
 internal enum DeclarationStatus

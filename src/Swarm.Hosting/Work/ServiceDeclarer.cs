@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -10,14 +11,20 @@ namespace Swarm.Hosting;
 
 /// <summary>
 /// Creates and updates the declared services when a node becomes a manager. The highest version wins: an older program never replaces the
-/// service of a newer program.
+/// service of a newer program. <see cref="ServiceDeclaration.Replaces"/> has the exceptions.
 /// </summary>
-internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declarations, TimeProvider time, ILogger<SwarmNode> logger)
+internal sealed class ServiceDeclarer(
+    IEnumerable<ServiceDeclaration> declarations, TimeProvider time, ILogger<SwarmNode> logger, IHostEnvironment? environment = null)
 {
     private static readonly TimeSpan FirstRetryDelay = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromMinutes(1);
 
-    /// <summary>Writes all declared services whose version is higher than the version in the cluster.</summary>
+    private ProgramStart _start = new(time.GetUtcNow(), IsNow: true, environment?.IsDevelopment() == true);
+
+    /// <summary>Reports that the start of the program is over. From now on, it wins only against programs that started earlier.</summary>
+    public void EndStart() => _start = _start with { IsNow = false };
+
+    /// <summary>Writes all declared services that win against the services in the cluster.</summary>
     /// <exception cref="SwarmException">A service cannot be written. The message names the service and contains the reason.</exception>
     public async Task DeclareAsync(ServiceOperations services, CancellationToken cancellationToken)
     {
@@ -46,6 +53,8 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
             }
         }
 
+        // Otherwise each retry for a missing secret would overwrite the services of a program that started later.
+        EndStart();
         if (missing is not null)
         {
             throw missing;
@@ -85,6 +94,8 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
 
             await Task.Delay(wait, time, cancellationToken);
         }
+
+        EndStart();
     }
 
     private async Task DeclareAsync(ServiceOperations services, ServiceDeclaration declaration, CancellationToken cancellationToken)
@@ -93,7 +104,7 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
         {
             try
             {
-                await services.CreateAsync(declaration.Spec, cancellationToken);
+                await services.CreateAsync(declaration.CreateSpec(_start), cancellationToken);
                 HostingLog.ServiceDeclared(logger, declaration.Name);
                 return;
             }
@@ -106,8 +117,8 @@ internal sealed class ServiceDeclarer(IEnumerable<ServiceDeclaration> declaratio
 
         switch (declaration.GetStatus(stored.Spec))
         {
-            case DeclarationStatus.Newer:
-                await services.UpdateAsync(stored.Id, declaration.ApplyTo, cancellationToken);
+            case var _ when declaration.Replaces(stored.Spec, _start):
+                await services.UpdateAsync(stored.Id, spec => declaration.ApplyTo(spec, _start), cancellationToken);
                 DeclarationLog.ServiceUpdated(logger, declaration.Name, declaration.Version);
                 break;
             case DeclarationStatus.Outdated:

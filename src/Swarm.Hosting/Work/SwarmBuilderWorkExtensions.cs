@@ -71,7 +71,8 @@ public static class SwarmBuilderWorkExtensions
     /// <returns>The builder.</returns>
     /// <remarks>
     /// <para>If the version did not change, the service keeps the changes of operators, for example the number of replicas. If the spec
-    /// changed without a new version, the manager logs a warning.</para>
+    /// changed without a new version, the manager logs a warning. But with the version 1.0.0, and in the environment Development, the program
+    /// that was started last wins.</para>
     /// <para>Tasks of the in-process executor run only on nodes whose program declares the service with the same version.</para>
     /// </remarks>
     /// <exception cref="ArgumentException">The version is not valid.</exception>

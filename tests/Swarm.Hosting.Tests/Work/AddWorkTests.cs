@@ -79,19 +79,30 @@ public sealed class AddWorkTests : IDisposable
     [Fact]
     public async Task NewVersion_UpdatesTheService_AndAnOlderProgramDoesNotChangeItBack()
     {
-        await RunVersionAsync("1.0.0", replicas: 1, async client => await ScaleAsync(client, 2));
-        await RunVersionAsync("1.0.0", replicas: 1, async client => Assert.Equal(2UL, await ReplicasAsync(client)));
+        await RunVersionAsync("1.1.0", replicas: 1, async client => await ScaleAsync(client, 2));
+        await RunVersionAsync("1.1.0", replicas: 1, async client => Assert.Equal(2UL, await ReplicasAsync(client)));
         Assert.DoesNotContain(_host.Lines, static l => l.Contains("the program declares", StringComparison.Ordinal));
 
-        await RunVersionAsync("1.0.0", replicas: 3, async client => Assert.Equal(2UL, await ReplicasAsync(client)));
-        Assert.Contains(_host.Lines, static l => l.Contains("with a new spec, but with the same version 1.0.0", StringComparison.Ordinal));
+        await RunVersionAsync("1.1.0", replicas: 3, async client => Assert.Equal(2UL, await ReplicasAsync(client)));
+        Assert.Contains(_host.Lines, static l => l.Contains("with a new spec, but with the same version 1.1.0", StringComparison.Ordinal));
 
         await RunVersionAsync("2.0.0", replicas: 3, async client => Assert.Equal(3UL, await ReplicasAsync(client)));
-        await RunVersionAsync("1.0.0", replicas: 1, async client =>
+        await RunVersionAsync("1.1.0", replicas: 1, async client =>
         {
             Assert.Equal(3UL, await ReplicasAsync(client));
             await TasksWaitForTheirVersionAsync(client);
         });
+    }
+
+    [Theory]
+    [InlineData("1.0.0", "Production")]
+    [InlineData("1.4.0", "Development")]
+    public async Task ChangedCode_WithoutANewVersion_HasEffect(string version, string environment)
+    {
+        _host.Environment = environment;
+        await RunVersionAsync(version, replicas: 3, async client => Assert.Equal(3UL, await ReplicasAsync(client)));
+
+        await RunVersionAsync(version, replicas: 5, async client => Assert.Equal(5UL, await ReplicasAsync(client)));
     }
 
     [Fact]

@@ -51,6 +51,36 @@ public sealed class ServiceDeclarationTests
         Assert.Equal(5UL, stored.Replicated.Replicas);
     }
 
+    [Theory]
+    [InlineData("1.0.0", "1.0.0", 5, false, true)]
+    [InlineData("1.0.0", "1.0.0", 3, false, false)]
+    [InlineData("1.4.0", "1.4.0", 5, false, false)]
+    [InlineData("1.4.0", "1.0.0", 5, false, false)]
+    [InlineData("1.4.0", "1.4.0", 5, true, true)]
+    [InlineData("1.4.0", "1.4.0", 3, true, false)]
+    [InlineData("1.4.0", "1.3.0", 3, true, true)]
+    public void Replaces_StartedProgram_WinsOnlyWhereNobodyIncreasesVersions(
+        string before, string version, ulong replicas, bool isDevelopment, bool expected)
+    {
+        ServiceSpec stored = Declare(before, 3).CreateSpec(new ProgramStart(DateTimeOffset.UnixEpoch.AddHours(1), true, isDevelopment));
+
+        // The clock of this host is one hour late.
+        Assert.Equal(expected, Declare(version, replicas).Replaces(stored, new ProgramStart(DateTimeOffset.UnixEpoch, true, isDevelopment)));
+    }
+
+    [Fact]
+    public void ApplyTo_HostsWithDifferentCodeArePromotedByTurns_TheLastStartStays()
+    {
+        static ProgramStart Promoted(int startHour) => new(DateTimeOffset.UnixEpoch.AddHours(startHour), IsNow: false, IsDevelopment: false);
+        ServiceSpec stored = Declare("1.0.0", 3).CreateSpec(Promoted(1));
+
+        Declare("1.0.0", 5).ApplyTo(stored, Promoted(3));
+        Declare("1.0.0", 3).ApplyTo(stored, Promoted(1));
+        Declare("1.0.0", 4).ApplyTo(stored, Promoted(2));
+
+        Assert.Equal(5UL, stored.Replicated.Replicas);
+    }
+
     [Fact]
     public void Spec_WorkOfTheProgram_NeedsANodeWithThisVersion_OtherTasksDoNot()
     {

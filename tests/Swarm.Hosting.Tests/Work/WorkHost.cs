@@ -18,6 +18,9 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
     /// <summary>Gets the address of the manager part.</summary>
     public string Address { get; } = AddSwarmNodeTests.FreeAddress();
 
+    /// <summary>Gets or sets the name of the environment for the next start.</summary>
+    public string Environment { get; set; } = Environments.Production;
+
     /// <summary>Gets the node of the running program.</summary>
     public SwarmNode Node { get; private set; } = null!;
 
@@ -30,7 +33,7 @@ internal sealed class WorkHost : ILoggerProvider, ILogger
     /// <summary>Starts the program, runs the check, and stops the program.</summary>
     public async Task RunAsync(Action<ISwarmBuilder> add, Func<SwarmClient, Task> check)
     {
-        HostApplicationBuilder builder = Host.CreateApplicationBuilder();
+        HostApplicationBuilder builder = Host.CreateApplicationBuilder(new HostApplicationBuilderSettings { EnvironmentName = Environment });
         builder.Logging.ClearProviders().AddProvider(this);
         builder.Services.AddSingleton(Reports);
         add(builder.Services.AddSwarmNode(o =>
