@@ -14,8 +14,6 @@ string name = builder.Configuration["name"] ?? "one";
 string home = Path.GetFullPath(builder.Configuration["home"] ?? "embedded");
 string manager = builder.Configuration["manager"] ?? "127.0.0.1:4300";
 
-// Start the web server immediately, while the node is still waiting for its cluster.
-builder.Services.Configure<HostOptions>(host => host.ServicesStartConcurrently = true);
 builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services
     .AddSwarmNode(node =>

@@ -13,6 +13,8 @@ namespace Swarm.Hosting;
 internal sealed class NodeContext
 {
     private readonly SwarmNodeOptions _configured;
+    private readonly TaskCompletionSource _needsOthers = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile string _waitReason = "";
     private volatile SwarmNodeOptions _options;
     private volatile NodeCredentialsSource _credentials = new();
 
@@ -68,6 +70,20 @@ internal sealed class NodeContext
     /// <summary>Gets the current credentials of the node.</summary>
     /// <exception cref="InvalidOperationException">The node does not belong to a cluster.</exception>
     public NodeCredentials Current => Credentials.Current ?? throw new InvalidOperationException("the node does not belong to a cluster");
+
+    /// <summary>Gets a task that completes with the first call of <see cref="ReportWait"/>. Thread-safe.</summary>
+    public Task NeedsOthers => _needsOthers.Task;
+
+    /// <summary>Gets the last text of <see cref="ReportWait"/>. It has a meaning only while the node starts. Thread-safe.</summary>
+    public string WaitReason => _waitReason;
+
+    /// <summary>Reports that the start of the node depends on other machines. A web application then starts its web server.</summary>
+    /// <param name="reason">The text for the health check, in one line.</param>
+    public void ReportWait(string reason)
+    {
+        _waitReason = reason;
+        _needsOthers.TrySetResult();
+    }
 
     /// <summary>Creates a connector that authenticates with the certificate of the node.</summary>
     public IRpcConnector CreateConnector() => Dependencies.Transport.CreateConnector(RpcTrust.Mutual(Credentials));
@@ -127,7 +143,7 @@ internal sealed class NodeContext
     /// <summary>Removes everything that this object knows about the cluster, after the node has left it.</summary>
     public void ForgetCluster()
     {
-        _credentials = new NodeCredentialsSource();
+        (_credentials, _waitReason) = (new NodeCredentialsSource(), "");
         (_options, ForcesNewCluster) = (_configured, false);
         (IsDeclared, JoinAddresses, JoinToken, UnlockKey) = (false, [], "", "");
     }

@@ -76,6 +76,9 @@ public sealed class SwarmNode : IAsyncDisposable
     /// <summary>Gets the current status of the node.</summary>
     public SwarmNodeStatus Status => _telemetry.Status();
 
+    /// <summary>Gets a task that completes when a start of the node depends on other machines. Such a start can take minutes.</summary>
+    internal Task NeedsOthers => _context.NeedsOthers;
+
     /// <summary>
     /// Sets the action that runs when the manager part has started after <see cref="StartAsync"/>: after a promotion, or when the node has
     /// created, joined or unlocked a cluster. Set it before the start of the node.

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Core;
@@ -8,17 +10,41 @@ namespace Swarm.Hosting;
 /// <summary>
 /// Starts and stops the node with the host. Each time the node becomes a manager, also writes the services that the host program declared.
 /// </summary>
+/// <remarks>
+/// A host starts its services one after the other, and its web server last. So in a web application, a node that needs other machines
+/// continues its start in the background. The host waits for the rest in <see cref="StartedAsync"/>.
+/// </remarks>
 internal sealed class SwarmNodeHostedService(
     SwarmNode node,
     ServiceDeclarer declarer,
     IServiceProvider services,
     IHostApplicationLifetime lifetime,
-    ILogger<SwarmNode> logger) : IHostedService
+    ILogger<SwarmNode> logger) : IHostedLifecycleService
 {
-    public async Task StartAsync(CancellationToken cancellationToken)
+    private Task _start = Task.CompletedTask;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StartAsync(CancellationToken cancellationToken)
     {
         ManagerExtensions.CheckControllers(services);
         node.OnPromoted = DeclareInBackground;
+        _start = StartUnlessStoppedAsync(cancellationToken);
+        bool hasWebServer = services.GetService<IServiceProviderIsService>()?.IsService(typeof(IServer)) == true;
+        return hasWebServer ? Task.WhenAny(_start, node.NeedsOthers).Unwrap() : _start;
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken) => _start;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    // Each task has its grace period, and the agent has a total limit. So the time limit of the host is not needed here.
+    public Task StopAsync(CancellationToken cancellationToken) => node.StopAsync();
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private async Task StartUnlessStoppedAsync(CancellationToken cancellationToken)
+    {
         try
         {
             await StartNodeAsync(cancellationToken);
@@ -29,9 +55,6 @@ internal sealed class SwarmNodeHostedService(
             HostingLog.StartCanceled(logger);
         }
     }
-
-    // Each task has its grace period, and the agent has a total limit. So the time limit of the host is not needed here.
-    public Task StopAsync(CancellationToken cancellationToken) => node.StopAsync();
 
     private async Task StartNodeAsync(CancellationToken cancellationToken)
     {

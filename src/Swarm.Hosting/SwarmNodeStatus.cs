@@ -25,6 +25,9 @@ public sealed record SwarmNodeStatus(
     /// Otherwise empty.</summary>
     public string StateReason { get; internal init; } = "";
 
+    /// <summary>Gets the reason why a starting node waits for other machines, in one line. Otherwise empty.</summary>
+    internal string WaitReason { get; init; } = "";
+
     /// <summary>
     /// Gets the time until the certificate of the node expires. Negative after it expired. Null if there is no certificate yet.
     /// </summary>

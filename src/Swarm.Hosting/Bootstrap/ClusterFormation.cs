@@ -234,6 +234,7 @@ internal sealed class ClusterFormation(NodeContext context, SwarmNodeOptions opt
         if (_waitReason != what)
         {
             _waitReason = what;
+            context.ReportWait($"waiting for the cluster that {FirstNodeName} creates: {what}");
             HostingLog.Waits(context.Logger, FirstNodeName, what);
         }
     }

@@ -46,6 +46,6 @@ internal sealed class ControlApiInvoker(NodeContext context, Func<CallInvoker?> 
         ?? (telemetry.Phase == SwarmNodePhase.Running && managers.Others.Count > 0 ? _others?.Invoker : null)
         ?? throw new SwarmException(
             SwarmErrorCode.Unavailable,
-            "the node is not running, so it cannot send requests to the cluster. Start the host first. "
+            "the node is not running, so it cannot send requests to the cluster. Start the host first, or wait for ApplicationStarted. "
                 + "If the host is stopping, end the program without more requests");
 }

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Diagnostics.HealthChecks;
+using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Hosting;
 
@@ -8,7 +10,9 @@ namespace Microsoft.Extensions.DependencyInjection;
 public static class SwarmHealthChecksBuilderExtensions
 {
     /// <summary>
-    /// Adds a health check for the node that <c>AddSwarmNode</c> added. <see cref="SwarmNodeHealthCheck"/> describes the results.
+    /// Adds a health check for the node that <c>AddSwarmNode</c> added. <see cref="SwarmNodeHealthCheck"/> describes the results. If the
+    /// node is not healthy, the response of <c>MapHealthChecks</c> has the reason in a second line. To prevent this, pass your own
+    /// <see cref="HealthCheckOptions"/> to <c>MapHealthChecks</c>.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="name">The name of the health check.</param>
@@ -19,7 +23,23 @@ public static class SwarmHealthChecksBuilderExtensions
         this IHealthChecksBuilder builder, string name = "swarm", HealthStatus? failureStatus = null, IEnumerable<string>? tags = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.PostConfigure<HealthCheckOptions>(options =>
+        {
+            // The program can have its own writer.
+            if (options.ResponseWriter == new HealthCheckOptions().ResponseWriter)
+            {
+                options.ResponseWriter = (http, report) => WriteAsync(http.Response, report, name);
+            }
+        });
         return builder.Add(new HealthCheckRegistration(
             name, services => new SwarmNodeHealthCheck(services.GetRequiredService<SwarmNode>()), failureStatus, tags));
+    }
+
+    private static Task WriteAsync(HttpResponse response, HealthReport report, string name)
+    {
+        response.ContentType = "text/plain";
+        return response.WriteAsync(report.Entries.TryGetValue(name, out HealthReportEntry node) && node.Status != HealthStatus.Healthy
+            ? $"{report.Status}\n{node.Description}\n"
+            : report.Status.ToString());
     }
 }

@@ -41,7 +41,7 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         {
             yield return status.StateReason.Length > 0
                 ? $"the node cannot work in its cluster ({status.State}): {status.StateReason}"
-                : $"the node is not running: {status.Phase}";
+                : status.WaitReason.Length > 0 ? status.WaitReason : $"the node is not running: {status.Phase}";
             yield break;
         }
 

@@ -182,6 +182,11 @@ internal sealed class NodeLife : IDisposable
                 Run(LoadIdentity, static e => new NodeLifeInput.EntryFailed(e));
                 break;
             case NodeLifeOutput.CreateIdentity create:
+                if (create.Kind != EntryKind.Create)
+                {
+                    _context.ReportWait("waiting until the cluster accepts this node");
+                }
+
                 Run(() => _entry.CreateIdentityAsync(create.Kind, _stopping.Token), static e => new NodeLifeInput.EntryFailed(e));
                 break;
             case NodeLifeOutput.StartRenewal:
@@ -282,6 +287,11 @@ internal sealed class NodeLife : IDisposable
     {
         (ClusterBootstrap? bootstrap, bool isNewCluster) = _entry.TakeBootstrap();
         using var start = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
+        if (!isNewCluster && _managers.KnewOthers())
+        {
+            _context.ReportWait("waiting for the other managers");
+        }
+
         _managerStart = start;
         try
         {

@@ -131,6 +131,7 @@ internal sealed class NodeTelemetry : IDisposable
         {
             State = State,
             StateReason = StateReason,
+            WaitReason = Phase == SwarmNodePhase.Starting ? _context.WaitReason : "",
             CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,

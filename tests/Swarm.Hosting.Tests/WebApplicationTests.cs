@@ -1,0 +1,134 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Diagnostics.HealthChecks;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Core;
+using Swarm.Runtime;
+
+namespace Swarm.Hosting.Tests;
+
+/// <summary>Tests the start of a node in a host that has a web server.</summary>
+public sealed class WebApplicationTests : IDisposable
+{
+    private readonly TemporaryDirectory _temporary = new();
+    private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _temporary.Dispose();
+    }
+
+    [Fact]
+    public async Task Node_WaitsForItsCluster_HealthSaysWhy_AndAStopIsNoError()
+    {
+        (WebApplication app, string url) = Build("two");
+        Task run = app.RunAsync();
+
+        await RespondsAsync($"{url}/health", "Unhealthy\nwaiting for the cluster that node 'one' creates: there is no join token in ");
+        Assert.Equal("Unhealthy", await GetAsync($"{url}/public"));
+        app.Lifetime.StopApplication();
+
+        await run.WaitAsync(TestLimits.Hang);
+    }
+
+    [Fact]
+    public async Task Start_ClusterAppearsLater_ReturnsWithARunningNode()
+    {
+        (WebApplication two, string url) = Build("two");
+        await using (two)
+        {
+            Task start = two.StartAsync();
+            await RespondsAsync($"{url}/health", "Unhealthy\nwaiting");
+            Assert.False(start.IsCompleted);
+
+            await using WebApplication one = Build("one").App;
+            await one.StartAsync();
+            await start.WaitAsync(TestLimits.Hang);
+
+            Assert.Equal(SwarmNodePhase.Running, two.Services.GetRequiredService<SwarmNode>().Status.Phase);
+            await Eventually.TrueAsync("the node is healthy", async () => await GetAsync($"{url}/health") == "Healthy");
+            await two.StopAsync();
+            await one.StopAsync();
+        }
+    }
+
+    [Fact]
+    public async Task Start_NodeCannotJoin_ThrowsItsError()
+    {
+        await File.WriteAllTextAsync(_temporary.At("cluster.join"), "token wrong\nmanager 127.0.0.1:1\n");
+        await using WebApplication app = Build("two").App;
+
+        SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => app.StartAsync());
+
+        Assert.Contains("token", e.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Start_NodeNeedsNoOtherMachine_LaterServicesFindItRunning()
+    {
+        await using WebApplication app = Build("one").App;
+
+        await app.StartAsync();
+
+        Assert.Equal(SwarmNodePhase.Running, app.Services.GetServices<IHostedService>().OfType<LaterService>().Single().Found);
+        await app.StopAsync();
+    }
+
+    private (WebApplication App, string Url) Build(string name)
+    {
+        string url = $"http://{AddSwarmNodeTests.FreeAddress()}";
+        WebApplicationBuilder builder = WebApplication.CreateBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.UseUrls(url);
+        builder.Services.AddHealthChecks().AddSwarmNode();
+        builder.Services
+            .AddSwarmNode(node =>
+            {
+                (node.Hostname, node.StateDirectory, node.Listen) = (name, _temporary.At(name), AddSwarmNodeTests.FreeAddress());
+                (node.JoinFile, node.FirstNode) = (_temporary.At("cluster.join"), "one");
+            })
+            .UseInProcessExecutor(static _ => { });
+        builder.Services.AddHostedService(static s => new LaterService(s.GetRequiredService<SwarmNode>()));
+        WebApplication app = builder.Build();
+        app.MapHealthChecks("/health");
+        app.MapHealthChecks("/public", new HealthCheckOptions());
+        return (app, url);
+    }
+
+    private Task RespondsAsync(string url, string start) => Eventually.TrueAsync(
+        $"{url} responds '{start}'", async () => (await GetAsync(url)).StartsWith(start, StringComparison.Ordinal), () => GetAsync(url));
+
+    private async Task<string> GetAsync(string url)
+    {
+        try
+        {
+            using HttpResponseMessage response = await _http.GetAsync(new Uri(url));
+            string text = await response.Content.ReadAsStringAsync();
+            Assert.Equal(text == "Healthy" ? HttpStatusCode.OK : HttpStatusCode.ServiceUnavailable, response.StatusCode);
+            return text;
+        }
+        catch (HttpRequestException e)
+        {
+            // The web server does not listen yet.
+            return e.Message;
+        }
+    }
+
+    private sealed class LaterService(SwarmNode node) : IHostedService
+    {
+        public SwarmNodePhase Found { get; private set; }
+
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            Found = node.Status.Phase;
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}
