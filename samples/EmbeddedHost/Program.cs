@@ -7,11 +7,11 @@ using Swarm.Runtime;
 using Swarm.Runtime.Process;
 using Swarm.Specs;
 
-// Run: EmbeddedHost --name one --home DIR --urls http://127.0.0.1:5001
-// Then start two more with --name two and --name three, each with its own --urls.
+// Run: EmbeddedHost --node-name one --cluster-dir DIR --urls http://127.0.0.1:5001
+// Then start two more with --node-name two and --node-name three, each with its own --urls.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
-string name = builder.Configuration["name"] ?? "one";
-string home = Path.GetFullPath(builder.Configuration["home"] ?? "embedded");
+string name = builder.Configuration["node-name"] ?? "one";
+string home = Path.GetFullPath(builder.Configuration["cluster-dir"] ?? "embedded");
 string manager = builder.Configuration["manager"] ?? "127.0.0.1:4300";
 
 builder.Services.AddHealthChecks().AddSwarmNode();

@@ -61,7 +61,7 @@ public sealed partial class EmbeddedHostTests : IDisposable
     public async Task FirstNode_WithItsStateLost_RejectsToMakeASecondCluster()
     {
         string manager = $"127.0.0.1:{FreePort()}";
-        const string Command = "EmbeddedHost --name one --home embedded --urls http://127.0.0.1:5001";
+        const string Command = "EmbeddedHost --node-name one --cluster-dir embedded --urls http://127.0.0.1:5001";
         await using (NodeProcess first = Start(Command, manager))
         {
             await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "Healthy", [first]);
@@ -81,13 +81,14 @@ public sealed partial class EmbeddedHostTests : IDisposable
     public async Task FirstNode_StartedTwice_IsRejectedAndTheFirstGoesOn(bool otherHome)
     {
         string manager = $"127.0.0.1:{FreePort()}";
-        const string Command = "EmbeddedHost --name one --home embedded --urls http://127.0.0.1:5001";
+        const string Command = "EmbeddedHost --node-name one --cluster-dir embedded --urls http://127.0.0.1:5001";
         await using NodeProcess first = Start(Command, manager);
         await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "Healthy", [first]);
 
         string twice = Command.Replace(":5001", ":5002", StringComparison.Ordinal);
         await using NodeProcess second = Start(
-            otherHome ? twice.Replace("--home embedded", $"--home {Path.Combine(_home, "other")}", StringComparison.Ordinal) : twice, manager);
+            otherHome ? twice.Replace("--cluster-dir embedded", $"--cluster-dir {Path.Combine(_home, "other")}", StringComparison.Ordinal) : twice,
+            manager);
         string output = await second.WaitForExitAsync();
 
         Assert.NotEqual(0, second.ExitCode);
@@ -99,7 +100,8 @@ public sealed partial class EmbeddedHostTests : IDisposable
 
     private NodeProcess Start(string command, string manager)
     {
-        string[] args = [.. Localised(command).Replace("--home embedded", $"--home {_home}", StringComparison.Ordinal).Split(' ').Skip(1)];
+        string local = Localised(command).Replace("--cluster-dir embedded", $"--cluster-dir {_home}", StringComparison.Ordinal);
+        string[] args = [.. local.Split(' ').Skip(1)];
         return NodeProcess.StartProgram(Tool.Path("EmbeddedHost"), [], [.. args, "--manager", manager]);
     }
 
