@@ -101,6 +101,33 @@ public sealed class HostFeaturesTests : IDisposable
     }
 
     [Fact]
+    public async Task Logs_PositiveTail_SelectsTheLastLines()
+    {
+        var written = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        HostApplicationBuilder builder = Builder();
+        Node(builder, work => work.Register("work", (context, stop) =>
+        {
+            ILogger logger = context.Services.GetRequiredService<ILoggerFactory>().CreateLogger("Shop");
+            Array.ForEach([1, 2, 3, 4, 5], line => logger.LogWarning("{Line}", line));
+            written.TrySetResult();
+            return Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop);
+        })).DeclareService(Service("work", new InProcessSpec { Name = "work" }));
+        using IHost host = builder.Build();
+        await host.StartAsync(TestContext.Current.CancellationToken);
+        SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
+        var selector = new LogSelector { ServiceIds = { (await client.Services.ResolveAsync("work")).Id } };
+        await written.Task.WaitAsync(TestLimits.Hang);
+        await client.Services.WaitAsync("work");
+        var options = new LogSubscriptionOptions { Tail = 2 };
+
+        List<LogMessage> lines = await client.Logs.ReadAsync(selector, options).ToListAsync();
+
+        Assert.Equal(["warn: Shop[0]: 4", "warn: Shop[0]: 5"], lines.Select(static line => line.Data.ToStringUtf8().TrimEnd('\n')));
+        Assert.Equal(2, options.Tail);
+        await host.StopAsync(TestContext.Current.CancellationToken);
+    }
+
+    [Fact]
     public async Task Metrics_SayWhatTheClusterHolds()
     {
         HostApplicationBuilder builder = Builder();

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 
 namespace Swarm.Client;
 
@@ -21,18 +22,23 @@ public sealed class LogOperations
     /// selected tasks have ended and no other task will follow.
     /// </summary>
     /// <param name="selector">The ids of the services, tasks or nodes.</param>
-    /// <param name="options">The streams, follow, tail and since. Default: all existing lines of both streams.</param>
+    /// <param name="options">
+    /// The streams, follow, tail and since. <c>Tail = 100</c> selects the last 100 lines of each task, and <c>Tail = LogTail.Last(0)</c> only
+    /// new lines. Default: all existing lines of both streams.
+    /// </param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>
     /// The log lines, each with its line break. A very long line has several messages. Only the last of them has a line break. The lines of
     /// one task are in order. The lines of several tasks are mixed in the order of their arrival.
     /// </returns>
-    /// <exception cref="Swarm.Core.SwarmException">The subscription was rejected or interrupted.</exception>
+    /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
     public async IAsyncEnumerable<LogMessage> ReadAsync(
         LogSelector selector,
         LogSubscriptionOptions? options = null,
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        // In SwarmKit's API, a positive number skips the first lines.
+        options = options is { Tail: > 0 } ? options.WithTail(LogTail.Last(options.Tail)) : options;
         var request = new SubscribeLogsRequest { Selector = selector, Options = options ?? new LogSubscriptionOptions() };
         using AsyncServerStreamingCall<SubscribeLogsMessage> call =
             _calls.Logs.SubscribeLogs(request, cancellationToken: cancellationToken);
@@ -50,10 +56,10 @@ public sealed class LogOperations
     /// lines in a wrong order. With the option <c>follow</c>, the lines are not sorted, because they cannot wait for the end.
     /// </summary>
     /// <param name="selector">The ids of the services, tasks or nodes.</param>
-    /// <param name="options">The streams, follow, tail and since. Default: all existing lines of both streams.</param>
+    /// <param name="options">The streams, follow, tail and since, as for <see cref="ReadAsync"/>.</param>
     /// <param name="cancellationToken">Stops reading.</param>
     /// <returns>The log lines.</returns>
-    /// <exception cref="Swarm.Core.SwarmException">The subscription was rejected or interrupted.</exception>
+    /// <exception cref="SwarmException">The subscription was rejected or interrupted.</exception>
     public IAsyncEnumerable<LogMessage> ReadSortedAsync(
         LogSelector selector, LogSubscriptionOptions? options = null, CancellationToken cancellationToken = default)
     {

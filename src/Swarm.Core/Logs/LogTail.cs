@@ -4,6 +4,7 @@ using Swarm.Api;
 namespace Swarm.Core;
 
 /// <summary>Converts numbers of lines for <see cref="LogSubscriptionOptions.Tail"/>. There, 0 means all lines, and -N-1 the last N lines.</summary>
+/// <remarks><c>SwarmClient.Logs</c> converts a positive number itself. Your own gRPC client needs this class.</remarks>
 public static class LogTail
 {
     /// <summary>Gets the value that selects the last lines of each task.</summary>
