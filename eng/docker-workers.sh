@@ -41,7 +41,7 @@ if [ -z "${SWARM_OWN_NETWORK:-}" ]; then
   export TMPDIR=/lab SWARM_STEP_LIMIT=1800 SWARM_STEP_PAUSE=10 SWARM_PROGRAMS=/lab/bin
   # Threads must not wait actively, because system calls are slow on this kernel.
   export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0
-  mkdir -p /lab/bin && cp artifacts/aot/swarmd/{swarmd,*.so} artifacts/aot/swarmctl/swarmctl /lab/bin/ || exit 1
+  mkdir -p /lab/bin && cp artifacts/aot/swarmd/swarmd artifacts/aot/swarmctl/swarmctl /lab/bin/ || exit 1
 fi
 [ "$part" != rollout ] || SWARM_MESH_HOSTS=2 SWARM_MESH_RATE=half exec eng/mesh.sh yes
 

@@ -47,9 +47,9 @@ public static class SwarmServiceCollectionExtensions
             services.TryAddSingleton(s => new NodeStateDirectory(
                 s.GetRequiredService<IOptions<SwarmNodeOptions>>().Value.StateDirectory, s.GetRequiredService<CertificateIssuer>()));
             services.TryAddSingleton<INodeIdentityStore>(s => s.GetRequiredService<NodeStateDirectory>());
-            services.TryAddSingleton<ITaskStateStore>(s => new SqliteTaskStateStore(
+            services.TryAddSingleton<ITaskStateStore>(s => new FileTaskStateStore(
                 s.GetRequiredService<NodeStateDirectory>().File("tasks.db"), s.GetRequiredService<IMailboxFactory>(),
-                s.GetRequiredService<LimitedLoggerFactory>().CreateLogger<SqliteTaskStateStore>()));
+                s.GetRequiredService<LimitedLoggerFactory>().CreateLogger<FileTaskStateStore>()));
             services.AddSingleton(CreateNode);
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
             services.AddSingleton<ServiceDeclarer>();

@@ -45,7 +45,7 @@ internal sealed class LoadedManager : IAsyncDisposable
             {
                 Executors = [new InProcessExecutor(mailboxes)],
                 Identity = directory,
-                Tasks = new SqliteTaskStateStore(directory.File("tasks.db"), mailboxes),
+                Tasks = new FileTaskStateStore(directory.File("tasks.db"), mailboxes),
                 Issuer = issuer,
                 Mailboxes = mailboxes,
                 ManagerState = new ManagerStateDirectory(directory.Path),

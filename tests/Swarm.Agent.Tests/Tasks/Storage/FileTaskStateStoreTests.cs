@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using Microsoft.Data.Sqlite;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -8,14 +7,11 @@ using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests;
 
-public sealed class SqliteTaskStateStoreTests : IDisposable
+public sealed class FileTaskStateStoreTests : IDisposable
 {
     private readonly string _directory = Directory.CreateTempSubdirectory("swarm-agent-").FullName;
 
     private string FilePath => Path.Combine(_directory, "worker", "tasks.db");
-
-    // SQLite cannot keep all of them in its memory.
-    private static TaskStateWrite[] Many { get; } = [.. Enumerable.Range(0, 200).Select(static i => Put($"t{i}", TaskState.Running, padding: 30_000))];
 
     private static CancellationToken Cancelled => TestContext.Current.CancellationToken;
 
@@ -24,7 +20,7 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
     [Fact]
     public async Task Write_ThenLoadByAnother_GivesEverythingInOrder()
     {
-        await using (var store = new SqliteTaskStateStore(FilePath))
+        await using (var store = new FileTaskStateStore(FilePath))
         {
             Assert.Empty(await store.LoadAsync(Cancelled));
             TaskStateWrite[] first =
@@ -34,7 +30,7 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
             await store.WriteAsync(second, Cancelled);
         }
 
-        await using var next = new SqliteTaskStateStore(FilePath);
+        await using var next = new FileTaskStateStore(FilePath);
         IReadOnlyList<StoredTask> tasks = await next.LoadAsync(Cancelled);
         Assert.Equal(["a", "b", "c"], tasks.Select(static task => task.Task.Id));
         Assert.Equal([null, TaskState.Complete, TaskState.Failed], tasks.Select(static task => task.Status?.State));
@@ -50,7 +46,7 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
             return; // Windows has no file modes. These tests run on Linux.
         }
 
-        await using var store = new SqliteTaskStateStore(FilePath);
+        await using var store = new FileTaskStateStore(FilePath);
         await store.LoadAsync(Cancelled);
         await store.WriteAsync([Put("a", null)], Cancelled);
         foreach (string file in Directory.GetFiles(Path.GetDirectoryName(FilePath)!))
@@ -63,22 +59,24 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
     [Fact]
     public async Task Load_ExistingFile_WritesNothing()
     {
-        await using (var store = new SqliteTaskStateStore(FilePath))
+        await using (var store = new FileTaskStateStore(FilePath))
         {
             await store.LoadAsync(Cancelled);
             await store.WriteAsync([Put("a", null)], Cancelled);
         }
 
-        await using var next = new SqliteTaskStateStore(FilePath);
+        await File.AppendAllTextAsync(FilePath, "an incomplete record", Cancelled);
+        byte[] before = await File.ReadAllBytesAsync(FilePath, Cancelled);
+        await using var next = new FileTaskStateStore(FilePath);
         Assert.Single(await next.LoadAsync(Cancelled));
-        Assert.Equal(0, new FileInfo(FilePath + "-wal").Length);
+        Assert.Equal(before, await File.ReadAllBytesAsync(FilePath, Cancelled));
     }
 
     [Fact]
     public async Task Copy_AtAnyMoment_HoldsEveryWriteThatWasAcknowledged()
     {
         var chance = new Random(5);
-        await using var store = new SqliteTaskStateStore(FilePath);
+        await using var store = new FileTaskStateStore(FilePath);
         await store.LoadAsync(Cancelled);
         var model = new SortedDictionary<string, TaskState?>(StringComparer.Ordinal);
         for (int i = 0; i < 300; i++)
@@ -86,7 +84,7 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
             string id = $"t{chance.Next(20):00}";
             TaskState? state = chance.Next(4) == 0 ? null : TaskState.Running;
             bool remove = chance.Next(5) == 0;
-            await store.WriteAsync([remove ? new TaskStateWrite(id, null) : Put(id, state, padding: chance.Next(5000))], Cancelled);
+            await store.WriteAsync([remove ? new TaskStateWrite(id, null) : Put(id, state, padding: chance.Next(20_000))], Cancelled);
             if (remove)
             {
                 model.Remove(id);
@@ -98,45 +96,33 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
 
             if (i % 10 == 0)
             {
-                await using var crashed = new SqliteTaskStateStore(CopyFiles($"copy-{i}"));
+                await using var crashed = new FileTaskStateStore(CopyFile($"copy-{i}"));
                 IReadOnlyList<StoredTask> tasks = await crashed.LoadAsync(Cancelled);
                 Assert.Equal(model, tasks.ToDictionary(static task => task.Task.Id, static task => task.Status?.State));
             }
         }
+
+        // The writes had about 2.4 MB.
+        Assert.InRange(new FileInfo(FilePath).Length, 1, 1_500_000);
     }
 
-    [Fact]
-    public async Task Copy_WithATornLog_HoldsAWholeNumberOfWrites()
+    // After a power loss, the end of a file can be missing, or contain zeros.
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Load_LastWriteIsIncomplete_HasAllWritesBeforeIt_AndContinues(bool hasZeros)
     {
-        var chance = new Random(6);
-        await using var store = new SqliteTaskStateStore(FilePath);
-        await store.LoadAsync(Cancelled);
-        var histories = new List<string>();
-        for (int i = 0; i < 40; i++)
+        await WriteAsync([Put("a", null, serviceId: "1"), Put("b", null, serviceId: "1")], [Put("a", null, serviceId: "2")]);
+        int complete = (int)new FileInfo(FilePath).Length;
+        await WriteAsync([Put("a", null, serviceId: "3"), Put("b", null, serviceId: "3")]);
+        byte[] file = await File.ReadAllBytesAsync(FilePath, Cancelled);
+        for (int end = complete; end < file.Length - 2; end += 7)
         {
-            // Each write changes two tasks. If only one of them changed, the write was not atomic.
-            string state = $"{i}";
-            await store.WriteAsync([Put("a", null, serviceId: state), Put("b", null, serviceId: state)], Cancelled);
-            histories.Add(state);
-        }
+            await File.WriteAllBytesAsync(FilePath, [.. file[..end], .. new byte[hasZeros ? file.Length - end : 0]], Cancelled);
 
-        for (int i = 0; i < 40; i++)
-        {
-            string copy = CopyFiles($"torn-{i}");
-            string log = copy + "-wal";
-            await using (FileStream file = File.OpenWrite(log))
-            {
-                file.SetLength(chance.NextInt64(file.Length));
-            }
+            await WriteAsync([Put("c", null, serviceId: "4")]);
 
-            await using var torn = new SqliteTaskStateStore(copy);
-            IReadOnlyList<StoredTask> tasks = await torn.LoadAsync(Cancelled);
-            Assert.True(tasks.Count is 0 or 2);
-            if (tasks.Count > 0)
-            {
-                Assert.Equal(tasks[0].Task.ServiceId, tasks[1].Task.ServiceId);
-                Assert.Contains(tasks[0].Task.ServiceId, histories);
-            }
+            Assert.Equal(["2", "1", "4"], (await LoadAsync()).Select(static task => task.Task.ServiceId));
         }
     }
 
@@ -150,32 +136,36 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
         await AssertReplacedAsync();
     }
 
-    [Fact]
-    public async Task Load_OverwrittenPages_ContinuesWithANewFile()
+    // The length, its complement, the checksum and the content of a record.
+    [Theory]
+    [InlineData(3)]
+    [InlineData(4)]
+    [InlineData(8)]
+    [InlineData(20)]
+    public async Task Load_DamageBeforeTheLastWrite_ContinuesWithANewFile(int position)
     {
-        await using (var store = new SqliteTaskStateStore(FilePath))
-        {
-            await store.LoadAsync(Cancelled);
-            await store.WriteAsync(Many, Cancelled);
-        }
+        await WriteAsync([Put("a", TaskState.Ready)]);
+        long start = new FileInfo(FilePath).Length;
+        await WriteAsync([Put("a", TaskState.Running)], [Put("b", null)]);
+        byte[] file = await File.ReadAllBytesAsync(FilePath, Cancelled);
+        file[start + position] ^= 0x40;
+        await File.WriteAllBytesAsync(FilePath, file, Cancelled);
 
-        OverwritePages();
         await AssertReplacedAsync();
     }
 
-    [Theory]
-    [InlineData("x'FFFFFFFF'")]
-    [InlineData("x''")]
-    [InlineData("'text'")]
-    public async Task Load_TaskThatCannotBeRead_ContinuesWithANewFile(string data)
+    [Fact]
+    public async Task Load_DatabaseOfThePreviousVersion_IsEmpty_AndTheFirstWriteReplacesIt()
     {
-        await using (var store = new SqliteTaskStateStore(FilePath))
-        {
-            await store.LoadAsync(Cancelled);
-        }
+        Directory.CreateDirectory(Path.GetDirectoryName(FilePath)!);
+        await File.WriteAllTextAsync(FilePath, "SQLite format 3\0 and pages", Cancelled);
+        await File.WriteAllTextAsync(FilePath + "-wal", "more pages", Cancelled);
 
-        await ExecuteAsync($"INSERT INTO task VALUES ('t', {data}, NULL, 1)");
-        await AssertReplacedAsync();
+        Assert.Empty(await LoadAsync());
+        await WriteAsync([Put("a", null)]);
+
+        Assert.Single(await LoadAsync());
+        Assert.Equal([FilePath, FilePath + ".lock"], Directory.GetFiles(Path.GetDirectoryName(FilePath)!).Order(StringComparer.Ordinal));
     }
 
     [Fact]
@@ -195,47 +185,42 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Write_FileWasDamagedMeanwhile_KeepsAllTasksInANewFile(bool failsAtFirst)
+    public async Task Write_FileWasDeletedMeanwhile_KeepsAllTasksInANewFile(bool failsAtFirst)
     {
-        await using (var store = new SqliteTaskStateStore(FilePath))
+        await using (var store = new FileTaskStateStore(FilePath))
         {
-            await store.LoadAsync(Cancelled);
-            await store.WriteAsync(Many, Cancelled);
-        }
-
-        await using (var store = new SqliteTaskStateStore(FilePath))
-        {
-            await store.LoadAsync(Cancelled);
-            OverwritePages();
-            TaskStateWrite[] writes = [.. Many.Select(static w => w with { Value = w.Value! with { IsAssigned = false } }).Skip(1)];
+            await store.WriteAsync([Put("a", null)], Cancelled);
+            File.Delete(FilePath);
             if (failsAtFirst)
             {
-                // The damaged file is renamed. Then an error occurs, before the new file exists.
-                string obstacle = Directory.CreateDirectory(FilePath + ".damaged-wal").FullName;
-                await Assert.ThrowsAsync<SwarmException>(() => store.WriteAsync(writes, Cancelled));
-                Assert.False(File.Exists(FilePath));
+                string obstacle = Directory.CreateDirectory(FilePath + ".new").FullName;
+                await Assert.ThrowsAsync<SwarmException>(() => store.WriteAsync([Put("failed", null)], Cancelled));
                 Directory.Delete(obstacle);
             }
 
-            await store.WriteAsync(writes, Cancelled);
+            await store.WriteAsync([Put("b", null)], Cancelled);
         }
 
-        Assert.True(File.Exists(FilePath + ".damaged"));
-        await using var next = new SqliteTaskStateStore(FilePath);
-        IReadOnlyList<StoredTask> tasks = await next.LoadAsync(Cancelled);
-        Assert.Equal((Many.Length, 1), (tasks.Count, tasks.Count(static task => task.IsAssigned)));
+        Assert.Equal(["a", "b"], (await LoadAsync()).Select(static task => task.Task.Id));
+    }
+
+    [Fact]
+    public async Task Write_OneOfManyTasks_AppendsOnlyThisTask()
+    {
+        await WriteAsync([.. Enumerable.Range(0, 10_000).Select(static i => Put($"t{i}", null, padding: 200))]);
+        long before = new FileInfo(FilePath).Length;
+
+        await WriteAsync([Put("t7", null, padding: 200)]);
+
+        Assert.InRange(new FileInfo(FilePath).Length - before, 200, 1000);
     }
 
     [Fact]
     public async Task Load_FormatOfALaterVersion_SaysSo()
     {
-        await using (var store = new SqliteTaskStateStore(FilePath))
-        {
-            await store.LoadAsync(Cancelled);
-        }
-
-        await ExecuteAsync("PRAGMA user_version = 7");
-        await using var old = new SqliteTaskStateStore(FilePath);
+        Directory.CreateDirectory(Path.GetDirectoryName(FilePath)!);
+        await File.WriteAllTextAsync(FilePath, "SWTASKS\u0007", Cancelled);
+        await using var old = new FileTaskStateStore(FilePath);
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => old.LoadAsync(Cancelled));
         Assert.Contains("format 7", e.Message, StringComparison.Ordinal);
     }
@@ -243,10 +228,10 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
     [Fact]
     public async Task Load_OpenElsewhere_SaysSo()
     {
-        await using var store = new SqliteTaskStateStore(FilePath);
+        await using var store = new FileTaskStateStore(FilePath);
         await store.LoadAsync(Cancelled);
         await store.WriteAsync([Put("a", null)], Cancelled);
-        await using var second = new SqliteTaskStateStore(FilePath);
+        await using var second = new FileTaskStateStore(FilePath);
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => second.LoadAsync(Cancelled));
         Assert.Contains("in use by another process", e.Message, StringComparison.Ordinal);
         await store.WriteAsync([Put("b", null)], Cancelled);
@@ -256,7 +241,7 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
     public async Task Load_DirectoryThatCannotBe_SaysSo()
     {
         await File.WriteAllTextAsync(Path.Combine(_directory, "worker"), "a file", Cancelled);
-        await using var store = new SqliteTaskStateStore(FilePath);
+        await using var store = new FileTaskStateStore(FilePath);
         SwarmException e = await Assert.ThrowsAsync<SwarmException>(() => store.LoadAsync(Cancelled));
         Assert.Contains(FilePath, e.Message, StringComparison.Ordinal);
     }
@@ -264,7 +249,7 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
     private async Task AssertReplacedAsync()
     {
         var log = new RecordedLog();
-        await using (var store = new SqliteTaskStateStore(FilePath, logger: log))
+        await using (var store = new FileTaskStateStore(FilePath, logger: log))
         {
             Assert.Empty(await store.LoadAsync(Cancelled));
             await store.WriteAsync([Put("a", TaskState.Running)], Cancelled);
@@ -274,37 +259,29 @@ public sealed class SqliteTaskStateStoreTests : IDisposable
         Assert.Contains(FilePath + ".damaged", warning, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', warning);
         Assert.True(File.Exists(FilePath + ".damaged"));
-        await using var next = new SqliteTaskStateStore(FilePath);
+        await using var next = new FileTaskStateStore(FilePath);
         Assert.Single(await next.LoadAsync(Cancelled));
     }
 
-    private void OverwritePages()
+    private async Task WriteAsync(params TaskStateWrite[][] batches)
     {
-        using FileStream file = File.OpenWrite(FilePath);
-        file.Position = 4096 + 100;
-        file.Write(Enumerable.Repeat((byte)0xA5, (int)(file.Length - file.Position)).ToArray());
+        await using var store = new FileTaskStateStore(FilePath);
+        foreach (TaskStateWrite[] batch in batches)
+        {
+            await store.WriteAsync(batch, Cancelled);
+        }
     }
 
-    private async Task ExecuteAsync(string sql)
+    private async Task<IReadOnlyList<StoredTask>> LoadAsync()
     {
-        await using var connection = new SqliteConnection($"Data Source={FilePath};Pooling=False");
-        await connection.OpenAsync(Cancelled);
-        await using SqliteCommand command = connection.CreateCommand();
-        command.CommandText = sql;
-        await command.ExecuteNonQueryAsync(Cancelled);
+        await using var store = new FileTaskStateStore(FilePath);
+        return await store.LoadAsync(Cancelled);
     }
 
-    private string CopyFiles(string name)
+    private string CopyFile(string name)
     {
         string target = Path.Combine(_directory, name);
-        foreach (string suffix in (string[])["", "-wal"])
-        {
-            if (File.Exists(FilePath + suffix))
-            {
-                File.Copy(FilePath + suffix, target + suffix);
-            }
-        }
-
+        File.Copy(FilePath, target);
         return target;
     }
 

@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Win32.SafeHandles;
+using Swarm.Agent.Tasks;
+using Swarm.Core;
+using Swarm.Security;
+
+namespace Swarm.Agent;
+
+/// <summary>
+/// Stores tasks in one file. Each write appends a record with a checksum, and flushes it to disk. So the data survives <c>kill -9</c> and
+/// power loss. When the file has doubled, a new file with only the current tasks replaces it. Blocking calls run in a separate mailbox. Only
+/// one agent can use the file: a second process gets an error. A damaged file gets the ending <c>.damaged</c>, and the store continues with a
+/// new file.
+/// </summary>
+public sealed partial class FileTaskStateStore : ITaskStateStore
+{
+    // Without this, a file with few tasks would be replaced after a few writes.
+    private const int MinGrowth = 1024 * 1024;
+
+    // The errors with which a disk reports a part that it cannot read: EIO, EBADMSG and EUCLEAN.
+    private static readonly int[] ReadErrors = [5, 74, 117];
+
+    private readonly string _path;
+    private readonly Mailbox _mailbox;
+    private readonly ILogger _logger;
+    private SortedDictionary<string, StoredTask> _tasks = new(StringComparer.Ordinal);
+    private FileStream? _lock;
+
+    // The end of the last complete record. Null if the next write must replace the file.
+    private long? _end;
+    private long _maxLength;
+
+    /// <summary>Sets the file path. <see cref="LoadAsync"/> opens the file.</summary>
+    /// <param name="path">The file. If the file or its directory does not exist, it is created. Only the owner can access the new file.</param>
+    /// <param name="mailboxes">Creates the mailbox for blocking calls. Null uses the thread pool.</param>
+    /// <param name="logger">Receives a warning if the file is damaged. Null disables logging.</param>
+    public FileTaskStateStore(string path, IMailboxFactory? mailboxes = null, ILogger? logger = null)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(path);
+        _path = Path.GetFullPath(path);
+        _mailbox = (mailboxes ?? new ThreadPoolMailboxFactory(TimeProvider.System)).Create("task-state-store");
+        _logger = logger ?? NullLogger.Instance;
+    }
+
+    private string DirectoryPath => Path.GetDirectoryName(_path)!;
+
+    /// <inheritdoc/>
+    public Task<IReadOnlyList<StoredTask>> LoadAsync(CancellationToken cancellationToken) =>
+        _mailbox.InvokeAsync<IReadOnlyList<StoredTask>>(() =>
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            Run("read", static () => { });
+            return [.. _tasks.Values];
+        });
+
+    /// <inheritdoc/>
+    public Task WriteAsync(IReadOnlyList<TaskStateWrite> writes, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(writes);
+        return _mailbox.InvokeAsync(() =>
+        {
+            Run("written", () => Write(writes));
+            return true;
+        });
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask DisposeAsync() => await _mailbox.InvokeAsync(() =>
+    {
+        _lock?.Dispose();
+        _lock = null;
+        return true;
+    });
+
+    private static SortedDictionary<string, StoredTask> Apply(SortedDictionary<string, StoredTask> tasks, IEnumerable<TaskStateWrite> writes)
+    {
+        foreach ((string id, StoredTask? value) in writes)
+        {
+            if (value is null)
+            {
+                tasks.Remove(id);
+            }
+            else
+            {
+                tasks[id] = value;
+            }
+        }
+
+        return tasks;
+    }
+
+    private void Run(string what, Action work)
+    {
+        try
+        {
+            _lock ??= Open();
+            work();
+        }
+        catch (IOException e) when (_lock is null && SafeFile.IsLockedByOther(e))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"task state file '{_path}' is in use by another process. Stop the other node that uses this state directory.",
+                e);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"task state file '{_path}' cannot be {what}: {e.Message.TrimEnd('.')}. Check the disk and the permissions of the directory.",
+                e);
+        }
+    }
+
+    // Writes no data, because a node with a full disk must be able to start.
+    private FileStream Open()
+    {
+        Directory.CreateDirectory(DirectoryPath);
+        FileStream locked = SafeFile.OpenLocked(_path + ".lock", FileMode.OpenOrCreate);
+        try
+        {
+            (_end, _tasks) = (null, new(StringComparer.Ordinal));
+            Read();
+            return locked;
+        }
+        catch
+        {
+            locked.Dispose();
+            throw;
+        }
+    }
+
+    private void Read()
+    {
+        try
+        {
+            byte[] file = File.Exists(_path) ? File.ReadAllBytes(_path) : [];
+
+            // Format 1 was a database of SQLite. The agent does not need its content: the tasks continue, and a manager sends their list.
+            if (file.Length > 0 && !file.AsSpan().StartsWith("SQLite format 3\0"u8))
+            {
+                RequireKnownFormat(file);
+                (List<TaskStateWrite> writes, int firstEnd, int end) = TaskStateFormat.Decode(file);
+                (_tasks, _end, _maxLength) = (Apply(_tasks, writes), end, (2L * firstEnd) + MinGrowth);
+            }
+        }
+        catch (Exception e) when (e is InvalidDataException or InvalidProtocolBufferException || (e is IOException && ReadErrors.Contains(e.HResult)))
+        {
+            File.Move(_path, _path + ".damaged", overwrite: true);
+            LogReplaced(_logger, _path, _path + ".damaged", e.Message);
+        }
+    }
+
+    private void RequireKnownFormat(ReadOnlySpan<byte> file)
+    {
+        ReadOnlySpan<byte> header = TaskStateFormat.Header;
+        if (file.Length >= header.Length && file.StartsWith(header[..^1]) && file[header.Length - 1] > header[^1])
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"task state file '{_path}' has format {file[header.Length - 1]}, but this version reads only formats up to {header[^1]}. "
+                + "Start the newer version again.");
+        }
+    }
+
+    private void Write(IReadOnlyList<TaskStateWrite> writes)
+    {
+        // After a failed write or flush, nobody knows what the file contains.
+        long? end = _end;
+        _end = null;
+
+        // The file has another length if a crash left an incomplete record, or if someone has deleted or replaced it.
+        if (end < _maxLength && new FileInfo(_path) is { Exists: true } found && found.Length == end)
+        {
+            byte[] record = TaskStateFormat.Encode(writes);
+            using SafeFileHandle file = File.OpenHandle(_path, FileMode.Open, FileAccess.Write);
+            RandomAccess.Write(file, record, found.Length);
+            RandomAccess.FlushToDisk(file);
+            (_tasks, _end) = (Apply(_tasks, writes), found.Length + record.Length);
+        }
+        else
+        {
+            Replace(Apply(new(_tasks, StringComparer.Ordinal), writes));
+        }
+    }
+
+    private void Replace(SortedDictionary<string, StoredTask> tasks)
+    {
+        byte[] file = [.. TaskStateFormat.Header, .. TaskStateFormat.Encode(tasks.Select(static t => new TaskStateWrite(t.Key, t.Value)))];
+        try
+        {
+            SafeFile.WriteNew(_path, file);
+            File.Move(_path + SafeFile.NewSuffix, _path, overwrite: true);
+        }
+        finally
+        {
+            // An incomplete file must not keep the last free space of the disk.
+            File.Delete(_path + SafeFile.NewSuffix);
+        }
+
+        // The write-ahead log of format 1.
+        File.Delete(_path + "-wal");
+        SafeFile.SyncDirectory(DirectoryPath);
+        (_tasks, _end, _maxLength) = (tasks, file.Length, (2L * file.Length) + MinGrowth);
+    }
+
+    [LoggerMessage(EventId = 122, EventName = "TaskStateDamaged", Level = LogLevel.Warning,
+        Message = "The task state file {Path} is damaged. It was renamed to {NewPath}, and the node continues with a new file. Its tasks "
+            + "continue, and a manager sends their list again. {Reason}")]
+    private static partial void LogReplaced(ILogger logger, string path, string newPath, string reason);
+}
