@@ -32,7 +32,7 @@ public sealed record ServiceStory(
     public IReadOnlyList<string> NodeProblems { get; init; } = [];
 
     /// <summary>Gets the last runs of a job in words, newest first: at most 20 texts without the last full stop. Default: empty.</summary>
-    public IReadOnlyList<string> Runs { get; init; } = [];
+    public IReadOnlyList<string> Runs { get; internal init; } = [];
 
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
     /// <param name="service">The service.</param>

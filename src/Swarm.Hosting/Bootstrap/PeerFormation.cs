@@ -23,7 +23,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
     private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TemporaryValidity = TimeSpan.FromDays(3650);
 
-    private readonly PeerCalls _calls = new(context.Options.Secret!.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
+    private readonly FormationCalls _calls = new(context.Options.Secret!.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
     private volatile PeerStateResponse _state = new();
     private volatile string _waitReason = "";
 

@@ -10,7 +10,7 @@ namespace Swarm.Hosting;
 /// Finds managers with a DNS name, for example a headless service or a round-robin record. Each address of the name is a manager, and all
 /// managers use the same port. Each call resolves the name again. If the name does not exist yet, there are no managers. Thread-safe.
 /// </summary>
-public sealed class DnsManagerDiscovery : IManagerDiscovery
+internal sealed class DnsManagerDiscovery : IManagerDiscovery
 {
     private readonly int _port;
     private readonly Func<string, CancellationToken, Task<IPAddress[]>> _resolve;

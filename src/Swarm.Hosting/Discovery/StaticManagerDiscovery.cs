@@ -2,7 +2,7 @@
 namespace Swarm.Hosting;
 
 /// <summary>Returns a fixed list of managers. Thread-safe.</summary>
-public sealed class StaticManagerDiscovery : IManagerDiscovery
+internal sealed class StaticManagerDiscovery : IManagerDiscovery
 {
     private readonly string[] _addresses;
 

@@ -14,7 +14,7 @@ namespace Swarm.Hosting;
 /// Requests and serves the state of peers. Both sides prove that they know the secret. Each proof contains the root certificate with which
 /// TLS verified the server, so a man in the middle cannot use it. Thread-safe.
 /// </summary>
-internal sealed class PeerCalls(string secret, IRpcTransport transport, CertificateIssuer issuer, TimeProvider time)
+internal sealed class FormationCalls(string secret, IRpcTransport transport, CertificateIssuer issuer, TimeProvider time)
 {
     private const byte Caller = 1;
     private const byte Server = 2;
@@ -108,7 +108,7 @@ internal sealed class PeerCalls(string secret, IRpcTransport transport, Certific
     private bool IsProof(ByteString proof, byte side, ByteString root, ByteString nonce) =>
         CryptographicOperations.FixedTimeEquals(proof.Span, Prove(side, root, nonce).Span);
 
-    private sealed class FormationService(PeerCalls calls, NodeCredentialsSource credentials, Func<PeerStateResponse> getState, TimeProvider time)
+    private sealed class FormationService(FormationCalls calls, NodeCredentialsSource credentials, Func<PeerStateResponse> getState, TimeProvider time)
         : Formation.FormationBase
     {
         public override Task<PeerRootResponse> GetRoot(PeerRootRequest request, ServerCallContext context) =>

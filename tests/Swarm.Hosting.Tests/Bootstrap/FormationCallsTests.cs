@@ -11,18 +11,18 @@ using Swarm.Security;
 namespace Swarm.Hosting.Tests;
 
 /// <summary>Attacks the proof of the secret.</summary>
-public sealed class PeerCallsTests
+public sealed class FormationCallsTests
 {
     private readonly NodeCredentialsSource _manager = CreateCredentials();
     private readonly NodeCredentialsSource _attacker = CreateCredentials();
     private readonly Mailbox _mailbox = new ThreadPoolMailboxFactory().Create("test");
     private readonly InMemoryHost _host;
-    private readonly PeerCalls _calls;
+    private readonly FormationCalls _calls;
 
-    public PeerCallsTests()
+    public FormationCallsTests()
     {
         _host = new InMemoryNetwork().AddHost("host", _mailbox);
-        _calls = new PeerCalls(PeersTests.Secret, _host, OperatingSystemCertificateIssuer.Instance, TimeProvider.System);
+        _calls = new FormationCalls(PeersTests.Secret, _host, OperatingSystemCertificateIssuer.Instance, TimeProvider.System);
     }
 
     [Theory]
