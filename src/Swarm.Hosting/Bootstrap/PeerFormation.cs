@@ -89,6 +89,15 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         });
     }
 
+    /// <summary>Leaves out the peers that are workers or off. An agent that tried each of them would need too long to find a manager.</summary>
+    /// <returns>The managers of this cluster, and the peers that may be managers with another secret.</returns>
+    public async Task<IReadOnlyList<string>> SelectManagersAsync(IReadOnlyList<string> peers, CancellationToken cancellationToken)
+    {
+        string? own = context.Credentials.Current?.Organization;
+        IReadOnlyList<PeerReply> replies = await _calls.AskAsync(peers, cancellationToken);
+        return [.. replies.Where(r => r.State is { } s ? s.ClusterId == own : r.IsMistake).Select(static r => r.Address)];
+    }
+
     /// <summary>Logs each peer that is a manager of another cluster. This happens if machines ran alone before they got their peers.</summary>
     /// <param name="stopping">Cancelled when the manager part stops.</param>
     public async Task ReportOtherClustersAsync(CancellationToken stopping)

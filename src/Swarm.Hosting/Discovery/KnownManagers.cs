@@ -110,6 +110,11 @@ internal sealed class KnownManagers(NodeContext context, ManagerAddress own)
         try
         {
             IReadOnlyList<string> discovered = await DiscoverAsync(discovery, isNeeded: false, cancellationToken);
+            if (context.Peers is { } peers && discovery is PeerList)
+            {
+                discovered = await peers.SelectManagersAsync([.. discovered.Except(_others)], cancellationToken);
+            }
+
             string[] found = [.. discovered.Except(_others).Take(SwarmNodeOptions.MaxManagers)];
             if (found.Length > 0 && !cancellationToken.IsCancellationRequested)
             {

@@ -194,7 +194,7 @@ internal abstract record LeaseOutput
 /// <param name="Duration">The time from a renewal to the end of a lease, for the leader.</param>
 internal sealed record LeaseTimes(TimeSpan Duration)
 {
-    /// <summary>The shortest times with which the work continues during an election: a request can time out once.</summary>
+    /// <summary>The shortest times with which the work continues during an election.</summary>
     public static readonly LeaseTimes Default = new(TimeSpan.FromSeconds(6));
 
     /// <summary>The maximum time between two requests of a node that waits for a lease.</summary>
@@ -203,8 +203,11 @@ internal sealed record LeaseTimes(TimeSpan Duration)
     /// <summary>The maximum time from a failed request to the next one. The first delays are shorter.</summary>
     public static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
-    /// <summary>The time limit for one request.</summary>
-    public static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(2);
+    /// <summary>
+    /// Gets the time limit for one request. If the leader is silent, two requests can reach this limit before <see cref="StopAfter"/>: one
+    /// through a follower, and one to the leader itself.
+    /// </summary>
+    public TimeSpan CallTimeout => Duration / 6;
 
     /// <summary>Gets the time between two requests of a node that holds a lease.</summary>
     public TimeSpan RenewInterval => Duration / 12;

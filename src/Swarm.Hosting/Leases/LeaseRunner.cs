@@ -162,7 +162,7 @@ internal sealed class LeaseRunner : IAsyncDisposable
             _connection ??= await _connect(_failures);
             var request = new RenewRequest { HolderId = _holderId, Names = { call.Names }, Released = { call.Released }, Movable = { call.Movable } };
             request.DurationMs = (uint)Math.Ceiling(_times.Duration.TotalMilliseconds);
-            DateTime deadline = (_mailbox.Time.GetUtcNow() + LeaseTimes.CallTimeout).UtcDateTime;
+            DateTime deadline = (_mailbox.Time.GetUtcNow() + _times.CallTimeout).UtcDateTime;
             RenewResponse response = await new Leases.LeasesClient(_connection.Invoker)
                 .RenewAsync(request, deadline: deadline, cancellationToken: _closing.Token);
             _problem = "";

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
@@ -17,6 +18,7 @@ public sealed class PeersTests : IAsyncDisposable
 
     private readonly NodeKit _kit = new();
     private readonly List<(SwarmNode Node, Task Start)> _started = [];
+    private readonly ConcurrentQueue<(int From, string To)> _calls = new();
     private volatile IPAddress[] _dns = [];
     private volatile bool _isDivided;
 
@@ -100,6 +102,23 @@ public sealed class PeersTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Worker_LosesItsManager_DoesNotTakeOtherWorkersForManagers()
+    {
+        var identity = new InMemoryNodeIdentityStore();
+        SwarmNode first = Start(1, Peers(3));
+        SwarmNode worker = Start(2, Peers(3), identity);
+        await OneClusterAsync(first, worker, Start(3, Peers(3)));
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => worker.Status.IsReady, () => worker.Status.Problem, "the worker is ready"));
+        _calls.Clear();
+
+        await first.StopAsync();
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(
+            () => _calls.Count(static c => c == (2, "10.0.0.3:4242")) >= 2, () => string.Join(", ", _calls), "the worker has asked its peers twice"));
+
+        Assert.Equal(["10.0.0.1:4242"], identity.LoadManagers());
+    }
+
+    [Fact]
     public async Task Machine_RanAlone_GetsPeers_ThenANewSecretAndOneMoreMachine()
     {
         var identity = new InMemoryNodeIdentityStore();
@@ -155,7 +174,11 @@ public sealed class PeersTests : IAsyncDisposable
             $"node-{number}",
             identity ?? new InMemoryNodeIdentityStore(),
             options,
-            transport: inner => new DividedTransport(inner, address => _isDivided && IsLow(address) != IsLow(options.Listen)),
+            transport: inner => new DividedTransport(inner, address =>
+            {
+                _calls.Enqueue((number, address));
+                return _isDivided && IsLow(address) != IsLow(options.Listen);
+            }),
             resolve: (_, _) => Task.FromResult(_dns));
         _started.Add((node, node.StartAsync(TestContext.Current.CancellationToken)));
         return node;

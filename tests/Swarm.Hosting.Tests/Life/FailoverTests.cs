@@ -73,6 +73,27 @@ public sealed class FailoverTests
         AssertNothingIsReplaced(world);
     }
 
+    // After each reset, the worker renews its lease through the next manager.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void LeaderLosesItsNetwork_LeaderOnlyWorkOfAWorkerContinues(int resets)
+    {
+        var world = new FailoverWorld(1, workers: 1);
+        world.StartLeaderOnlyWork(world.Nodes[3]);
+        for (int i = 0; i < resets; i++)
+        {
+            world.ResetConnections(world.Nodes[3]);
+            world.Loop.RunFor(TimeSpan.FromSeconds(3));
+        }
+
+        world.Network.Isolate(world.Leader.Name);
+        world.Loop.RunFor(Later);
+
+        Assert.Equal(1, world.Terms);
+    }
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public void LeaderChanges_NothingIsReplaced(ulong seed)
