@@ -43,6 +43,12 @@ public sealed class ComposeApplicationTests : IAsyncLifetime
 
         await DeployAsync("2");
         await UntilAsync(1, "version 2, 2 orders");
+
+        // The docker command reads the service, and then sends its version. The end of the update changes this version, as in Docker's swarm.
+        await Eventually.TrueAsync(
+            "the update is completed",
+            async () => await Node.SucceedAsync("docker service inspect shop_api --format '{{.UpdateStatus.State}}'") == "completed\n",
+            async () => (await Node.RunAsync("docker stack ps shop --no-trunc")).Output);
         await Node.SucceedAsync("docker service rollback -d shop_api");
         await UntilAsync(2, "version 1, 2 orders");
 
