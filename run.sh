@@ -4,19 +4,20 @@
 #
 #   ./run.sh                shows a demonstration; then the cluster runs until you press Ctrl-C
 #   ./run.sh --once         stops the cluster after the demonstration; the exit code is 0 if each step succeeded
+#   ./run.sh --embedded     starts a web application three times as its own cluster, kills each process under load, and prints the interruptions
 #   ./run.sh --docker       runs containers, on the Docker Engine at DOCKER_HOST or at the usual socket
 #   ./run.sh --managers 3   starts three managers (or 5, or 7) and kills the leader during a service update, which still completes
 #   ./run.sh --docker-cli   controls two hosts with the docker command: init, join, services, stacks
 #   ./run.sh --mesh         connects containers on three hosts, each with its own Docker Engine, in network namespaces
 #   ./run.sh --balancer     balances a virtual address over local processes with the kernel, in network namespaces
 #   ./run.sh --build        only builds bin/swarmd, bin/swarmctl and bin/swarm-rafttool
-# You can combine --once with --docker, --docker-cli, --managers, --mesh and --balancer.
+# You can combine --once with --embedded, --docker, --docker-cli, --managers, --mesh and --balancer.
 set -uo pipefail
 root=$(cd "$(dirname "$0")" && pwd)
 cd "$root"
 . eng/need.sh
 
-once=no build_only=no compile=yes executor=process managers=1 mesh=no balancer=no docker_cli=no
+once=no build_only=no compile=yes executor=process managers=1 mesh=no balancer=no docker_cli=no embedded=no
 while [ $# -gt 0 ]; do
   arg=$1
   shift
@@ -27,14 +28,15 @@ while [ $# -gt 0 ]; do
       case "$managers" in 1 | 3 | 5 | 7) ;; *) echo "Error: --managers must be 1, 3, 5 or 7. An even number does not make the cluster safer." >&2; exit 2 ;; esac
       ;;
     --once) once=yes ;;
+    --embedded) embedded=yes ;;
     --docker) executor=docker ;;
     --docker-cli) docker_cli=yes ;;
     --mesh) mesh=yes ;;
     --balancer) balancer=yes ;;
     --build) build_only=yes ;;
     --no-compile) compile=no ;;
-    -h | --help) sed -n '2,13s/^# \{0,1\}//p' "$0"; exit 0 ;;
-    *) echo "Error: unknown argument '$arg'. The arguments are --once, --docker, --docker-cli, --mesh, --balancer, --managers N, --build and --help." >&2; exit 2 ;;
+    -h | --help) sed -n '2,14s/^# \{0,1\}//p' "$0"; exit 0 ;;
+    *) echo "Error: unknown argument '$arg'. The arguments are --once, --embedded, --docker, --docker-cli, --mesh, --balancer, --managers N, --build and --help." >&2; exit 2 ;;
   esac
 done
 
@@ -74,6 +76,17 @@ show_balancer() {
   exec eng/kernel-lab.sh -m 1G -t 120 -- "$program" --once
 }
 
+show_embedded() {
+  need_dotnet || exit 1
+  if [ $compile = yes ]; then
+    echo "Building. The first build takes one or two minutes."
+    build_with_dotnet benchmarks/Scenarios || { echo "Error: benchmarks/Scenarios does not build. See the errors above." >&2; exit 1; }
+  fi
+  [ $once = yes ] && mode=once || mode=stay
+  exec artifacts/bin/Scenarios/release/Scenarios failover "$root/artifacts/bin/EmbeddedHost/release/EmbeddedHost" $mode
+}
+
+[ $embedded = no ] || show_embedded
 [ $balancer = no ] || show_balancer
 if [ $mesh = yes ] || [ $docker_cli = yes ]; then
   [ "$(id -u)" = 0 ] || { echo "Error: only root can create network namespaces. Run this script with sudo." >&2; exit 1; }

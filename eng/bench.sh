@@ -44,7 +44,7 @@ bench_costs() { build_and_run benchmarks/Swarm.Benchmarks costs "$@"; }
 bench_managers() { calibrate; build_and_run benchmarks/Swarm.Benchmarks managers "$@"; }
 bench_converge() { calibrate 1; exec "$scenarios" converge "$@"; }
 bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
-bench_failover() { calibrate 1; exec "$scenarios" failover "$@"; }
+bench_failover() { calibrate 1; exec "$scenarios" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"; }
 bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
 

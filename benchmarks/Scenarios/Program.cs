@@ -11,10 +11,8 @@ switch (args)
         return await Converge.ConvergeScenario.RunAsync(rest);
     case ["docker", .. string[] rest]:
         return await DockerLoad.DockerScenario.RunAsync(rest);
-    case ["failover", .. string[] rest]:
-        return await Failover.FailoverScenario.RunAsync(rest);
-    case ["failover-host", string directory, string listen, string join, string token]:
-        return await Failover.FailoverHost.RunAsync(directory, listen, join, token);
+    case ["failover", string program, string mode]:
+        return await Failover.FailoverScenario.RunAsync(program, mode);
     case ["inproc", .. string[] rest]:
         return await InProcessLoad.InProcessScenario.RunAsync(rest);
     case ["large-snapshot", .. string[] rest]:

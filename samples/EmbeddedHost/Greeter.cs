@@ -3,17 +3,13 @@ using Swarm.Runtime;
 
 namespace EmbeddedHost;
 
-/// <summary>Logs the word from its configuration (Swarm:Work:greeter:word) once a second.</summary>
-internal sealed class Greeter(InProcessTaskContext task, ILogger<Greeter> logger) : BackgroundService
+/// <summary>One copy of the service. While it runs, requests to <c>http://greeter</c> can go to the web server of its host.</summary>
+internal sealed class Greeter(InProcessTaskContext task, IConfiguration configuration) : BackgroundService
 {
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        string word = task.Configuration["word"] ?? "hello";
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), task.Time);
-        do
-        {
-            logger.LogInformation("{Word} from {Task}", word, task.TaskName);
-        }
-        while (await timer.WaitForNextTickAsync(stoppingToken));
+        task.ReportPort(new Uri(configuration["urls"] ?? "http://localhost:5000").Port, "http");
+        Console.WriteLine($"copy {task.Slot} starts here");
+        return Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken);
     }
 }

@@ -3,40 +3,36 @@ using EmbeddedHost;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Client;
 using Swarm.Hosting;
-using Swarm.Runtime;
-using Swarm.Runtime.Process;
-using Swarm.Specs;
 
-// Run: EmbeddedHost --node-name one --cluster-dir DIR --urls http://127.0.0.1:5001
-// Then start two more with --node-name two and --node-name three, each with its own --urls.
+// Start this program three times: docs/embedding.md has the commands. On separate machines, Peers and Secret are the only options.
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 string name = builder.Configuration["node-name"] ?? "one";
-string home = Path.GetFullPath(builder.Configuration["cluster-dir"] ?? "embedded");
-string manager = builder.Configuration["manager"] ?? "127.0.0.1:4300";
-
-builder.Services.AddHealthChecks().AddSwarmNode();
 builder.Services
     .AddSwarmNode(node =>
     {
+        node.Peers = (builder.Configuration["peers"] ?? "127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(',');
+        node.Secret = builder.Configuration["Cluster:Secret"];
+
+        // Programs on the same machine need their own name, port and directory.
         node.Hostname = name;
-        node.StateDirectory = Path.Combine(home, name);
-        node.Listen = manager;
-        node.JoinFile = Path.Combine(home, "cluster.join");
-        node.FirstNode = "one";
+        node.Listen = builder.Configuration["listen"] ?? "127.0.0.1:4301";
+        node.StateDirectory = Path.GetFullPath(Path.Combine(builder.Configuration["cluster-dir"] ?? "embedded", name));
     })
-    .AddWork<Greeter>("greeter", replicas: 3)
-    .UseInProcessExecutor(work => work.Register("watcher", Work.WatchAsync))
-    .UseProcessExecutor(process =>
-    {
-        process.StateDirectory = Path.Combine(home, name, "process");
-        process.DefaultUser = Environment.UserName;       // other users may not be able to enter the home directory
-    })
-    .DeclareService(Service.Replicated("watcher").Work("watcher").Constraint("node.role==manager"))
-    .DeclareService(Service.Replicated("sleeper", 2).Process("sleep", "1000000"));
+    .AddWork<Greeter>("greeter", replicas: 6)
+    .AddLeaderOnly<Bookkeeper>();
+builder.Services.AddHealthChecks().AddSwarmNode();
+builder.Services.AddServiceDiscovery().AddSwarmEndpoints();
+builder.Services.ConfigureHttpClientDefaults(http => http.AddServiceDiscovery());
+
+// Otherwise each request writes several lines.
+builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning).AddFilter("System.Net.Http", LogLevel.Warning);
 
 WebApplication app = builder.Build();
 app.MapHealthChecks("/health");
-app.MapGet("/node", (SwarmNode node) => $"{name} {node.Status.Phase} {node.Status.Role}");
+app.MapGet("/hello", () => $"hello from {name}");
+app.MapGet("/greeter", (IHttpClientFactory http, CancellationToken stop) => http.CreateClient().GetStringAsync(new Uri("http://greeter/hello"), stop));
+app.MapGet("/managers", (SwarmNode node) => string.Join(
+    '\n', node.Manager?.ManagerStatuses.Members.Where(m => !m.IsLearner).Select(m => $"{m.Addr} {(m.IsLeader ? "leader" : "follower")}") ?? []));
 app.MapGet("/tasks", async (SwarmClient cluster, CancellationToken stop) => string.Join(
     '\n', (await cluster.Tasks.ListAsync(cancellationToken: stop)).Select(t => $"{t.ServiceAnnotations.Name} {t.Status.State} on {t.NodeId}")));
 await app.RunAsync();

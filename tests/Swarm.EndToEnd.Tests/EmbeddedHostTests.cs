@@ -8,6 +8,8 @@ namespace Swarm.EndToEnd.Tests;
 /// <summary>Runs the sample EmbeddedHost with the commands from docs/embedding.md.</summary>
 public sealed partial class EmbeddedHostTests : IDisposable
 {
+    private const string First = "EmbeddedHost --node-name one --listen 127.0.0.1:4301 --urls http://127.0.0.1:5001";
+
     private readonly string _home = Directory.CreateTempSubdirectory("embedded-").FullName;
     private readonly HttpClient _http = new() { Timeout = TestLimits.Hang };
     private readonly Dictionary<string, string> _ports = [];
@@ -24,27 +26,15 @@ public sealed partial class EmbeddedHostTests : IDisposable
         string[] lines = File.ReadAllLines(Path.Combine(Tool.Root, "docs", "embedding.md"));
         string[] starts = [.. lines.Where(l => l.StartsWith("artifacts/bin/EmbeddedHost", StringComparison.Ordinal))];
         Match[] asks = [.. lines.Select(l => Ask().Match(l)).Where(m => m.Success)];
-        Assert.Equal((3, 5), (starts.Length, asks.Length));
-        string manager = $"127.0.0.1:{FreePort()}";
+        Assert.Equal((3, 4), (starts.Length, asks.Length));
         var nodes = new List<NodeProcess>();
         try
         {
-            // Start the last node first, to test that it waits for the others.
-            foreach (string start in starts.Reverse())
-            {
-                nodes.Add(Start(start, manager));
-            }
-
+            nodes.AddRange(starts.Reverse().Select(Start));
             foreach (Match ask in asks)
             {
-                await AnswersAsync(Localised(ask.Groups["url"].Value), ask.Groups["answer"].Value.Trim(), nodes);
+                await AnswersAsync(Localised(ask.Groups["url"].Value), Localised(ask.Groups["answer"].Value.Trim()), nodes);
             }
-
-            string tasks = Localised("http://127.0.0.1:5001/tasks");
-            await Eventually.TrueAsync(
-                "all tasks run",
-                async () => (await GetAsync(tasks)).Split('\n').Count(l => l.Contains(" Running ", StringComparison.Ordinal)) == 6,
-                () => GetAsync(tasks));
         }
         finally
         {
@@ -58,52 +48,47 @@ public sealed partial class EmbeddedHostTests : IDisposable
     }
 
     [Fact]
-    public async Task FirstNode_WithItsStateLost_RejectsToMakeASecondCluster()
+    public async Task Host_WaitsForItsPeers_NamesThem_AndEndsCleanlyOnSigterm()
     {
-        string manager = $"127.0.0.1:{FreePort()}";
-        const string Command = "EmbeddedHost --node-name one --cluster-dir embedded --urls http://127.0.0.1:5001";
-        await using (NodeProcess first = Start(Command, manager))
-        {
-            await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "Healthy", [first]);
-        }
+        await using NodeProcess alone = Start(First);
 
-        Directory.Delete(Path.Combine(_home, "one"), recursive: true);
-        await using NodeProcess again = Start(Command, manager);
-        string output = await again.WaitForExitAsync();
+        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), Localised("127.0.0.1:4302"), [alone]);
 
-        Assert.NotEqual(0, again.ExitCode);
-        Assert.Contains("does not create a second cluster", output, StringComparison.Ordinal);
+        Assert.True(await alone.StopAsync() == 0, alone.Output);
+        Assert.DoesNotContain("Exception", alone.Output, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task FirstNode_StartedTwice_IsRejectedAndTheFirstGoesOn(bool otherHome)
+    [InlineData("one")]
+    [InlineData("other")]
+    public async Task Host_StartedTwice_IsRejectedAndTheFirstGoesOn(string name)
     {
-        string manager = $"127.0.0.1:{FreePort()}";
-        const string Command = "EmbeddedHost --node-name one --cluster-dir embedded --urls http://127.0.0.1:5001";
-        await using NodeProcess first = Start(Command, manager);
-        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "Healthy", [first]);
+        await using NodeProcess first = Start(First);
+        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "missing peers", [first]);
 
-        string twice = Command.Replace(":5001", ":5002", StringComparison.Ordinal);
-        await using NodeProcess second = Start(
-            otherHome ? twice.Replace("--cluster-dir embedded", $"--cluster-dir {Path.Combine(_home, "other")}", StringComparison.Ordinal) : twice,
-            manager);
+        await using NodeProcess second = Start($"EmbeddedHost --node-name {name} --listen 127.0.0.1:4301 --urls http://127.0.0.1:5002");
         string output = await second.WaitForExitAsync();
 
         Assert.NotEqual(0, second.ExitCode);
         Assert.Contains("in use", output, StringComparison.Ordinal);
-        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "Healthy", [first]);
+        await AnswersAsync(Localised("http://127.0.0.1:5001/health"), "missing peers", [first]);
+    }
+
+    [Fact]
+    public async Task Tour_KillsEachHost_AndTheWorkContinues()
+    {
+        ToolResult tour = await Tool.RunLongProgramAsync(Path.Combine(Tool.Root, "run.sh"), null, "--embedded", "--once", "--no-compile");
+
+        Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
+        Assert.Equal(3, tour.Output.Split('\n').Count(static line => line.StartsWith("kill -9 of host-", StringComparison.Ordinal)));
     }
 
     private static int FreePort() => TestCluster.FreePort();
 
-    private NodeProcess Start(string command, string manager)
-    {
-        string local = Localised(command).Replace("--cluster-dir embedded", $"--cluster-dir {_home}", StringComparison.Ordinal);
-        string[] args = [.. local.Split(' ').Skip(1)];
-        return NodeProcess.StartProgram(Tool.Path("EmbeddedHost"), [], [.. args, "--manager", manager]);
-    }
+    private NodeProcess Start(string command) => NodeProcess.StartProgram(
+        Tool.Path("EmbeddedHost"),
+        [new("Cluster__Secret", new string('s', 32))],
+        [.. Localised($"{command} --peers 127.0.0.1:4301,127.0.0.1:4302,127.0.0.1:4303").Split(' ').Skip(1), "--cluster-dir", _home]);
 
     private async Task AnswersAsync(string url, string words, IReadOnlyList<NodeProcess> nodes) => await Eventually.TrueAsync(
         $"{url} answers '{words}'",
@@ -139,6 +124,6 @@ public sealed partial class EmbeddedHostTests : IDisposable
     [GeneratedRegex(@"^curl (?<url>\S+)\s+# (.*: )?(?<answer>.+?)( NODE-ID)?$")]
     private static partial Regex Ask();
 
-    [GeneratedRegex(@":500\d")]
+    [GeneratedRegex(@":(500|430)\d\b")]
     private static partial Regex Port();
 }

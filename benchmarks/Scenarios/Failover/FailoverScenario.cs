@@ -2,53 +2,77 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Net;
-using System.Net.Sockets;
+using System.Net.NetworkInformation;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using System.Threading.Channels;
 
 namespace Failover;
 
-/// <summary>
-/// Measures what <c>kill -9</c> interrupts in a cluster of three processes under load. Each round kills the process with the leader-only work,
-/// and starts it again. The rounds continue until this process was the leader N times, and a follower N times.
-/// </summary>
-/// <remarks>Arguments: [N]. SWARM_BENCH_DIR selects the disk.</remarks>
-internal sealed class FailoverScenario(string directory)
+/// <summary>Measures what <c>kill -9</c> interrupts in three processes of the sample EmbeddedHost, while each of them calls a service by its name.</summary>
+/// <remarks>
+/// Arguments: the path of the sample, and then one of these. <c>once</c> kills each process once. <c>stay</c> does the same, and then waits for a
+/// signal. A number N kills the process with the leader-only work, until it was the leader N times and a follower N times. SWARM_BENCH_DIR selects
+/// the disk.
+/// </remarks>
+internal sealed class FailoverScenario(string program, string directory, CancellationToken stop)
 {
-    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(2);
+    private const int Hosts = 3;
+    private const int Copies = 6;
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan QuietTime = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan CallInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly HttpClient Http = new();
 
-    private readonly Channel<(int Host, string[] Words, TimeSpan Time)> _lines = Channel.CreateUnbounded<(int, string[], TimeSpan)>();
+    private readonly Channel<(int Host, string[] Words, TimeSpan Time)> _events = Channel.CreateUnbounded<(int, string[], TimeSpan)>();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
-    private readonly string[] _addresses = [FreeAddress(), FreeAddress(), FreeAddress()];
-    private readonly Process?[] _processes = new Process?[3];
+    private readonly string _secret = RandomNumberGenerator.GetHexString(64);
+    private readonly string[] _addresses = FindFreeAddresses(2 * Hosts);
+    private readonly Process?[] _processes = new Process?[Hosts];
     private readonly string[] _roles = ["", "", ""];
     private readonly Dictionary<string, int> _copies = [];
-    private string _token = "";
+    private readonly Queue<string> _lastLines = new();
     private int _holder = -1;
     private int _failures;
     private TimeSpan _now;
     private TimeSpan _lastFailure;
+    private TimeSpan _lastStart;
 
-    public static async Task<int> RunAsync(string[] args)
+    public static async Task<int> RunAsync(string program, string mode)
     {
-        int kills = args.Length > 0 ? int.Parse(args[0], CultureInfo.InvariantCulture) : 100;
+        using var stop = new CancellationTokenSource();
+        using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
+        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
         string root = Environment.GetEnvironmentVariable("SWARM_BENCH_DIR") ?? Path.GetTempPath();
         DirectoryInfo state = Directory.CreateDirectory(Path.Combine(root, Path.GetRandomFileName()));
-        var scenario = new FailoverScenario(state.FullName);
+        var scenario = new FailoverScenario(program, state.FullName, stop.Token);
+        Task[] calls = [.. Enumerable.Range(0, Hosts).Select(scenario.CallAsync)];
         try
         {
-            foreach (IGrouping<string, Round> rounds in (await scenario.MeasureAsync(kills)).GroupBy(r => r.Role).OrderBy(g => g.Key))
-            {
-                Console.WriteLine($"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
-                    + $"leader-only work {Summarize(rounds, r => r.LeaderOnly)}, last failed call {Summarize(rounds, r => r.LastFailure)}");
-            }
-
+            Enumerable.Range(0, Hosts).ToList().ForEach(scenario.Start);
+            await (mode is "once" or "stay" ? scenario.ShowAsync(mode == "stay") : scenario.MeasureAsync(int.Parse(mode, CultureInfo.InvariantCulture)));
             return 0;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            return 130;
+        }
+        catch (TimeoutException e)
+        {
+            Console.Error.WriteLine($"Error: {e.Message}");
+            return 1;
         }
         finally
         {
-            await Task.WhenAll(Enumerable.Range(0, 3).Select(scenario.KillAsync));
+            await stop.CancelAsync();
+            await Task.WhenAll([.. calls, .. Enumerable.Range(0, Hosts).Select(scenario.KillAsync)]);
             state.Delete(recursive: true);
+        }
+
+        void Stop(PosixSignalContext signal)
+        {
+            signal.Cancel = true;
+            stop.Cancel();
         }
     }
 
@@ -58,53 +82,87 @@ internal sealed class FailoverScenario(string directory)
         return string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
     }
 
-    private static string FreeAddress()
+    // A killed process needs its ports again. The kernel selects higher ports for outgoing connections, so these cannot take them.
+    private static string[] FindFreeAddresses(int count)
     {
-        using var probe = new TcpListener(IPAddress.Loopback, 0);
-        probe.Start();
-        return probe.LocalEndpoint.ToString()!;
+        HashSet<int> used = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
+        return [.. Enumerable.Range(10_000 + (Environment.ProcessId % 500 * 10), 1_000).Except(used).Take(count).Select(port => $"127.0.0.1:{port}")];
     }
 
-    private async Task<List<Round>> MeasureAsync(int kills)
+    private async Task ShowAsync(bool stays)
     {
-        for (int host = 0; host < 3; host++)
+        Console.WriteLine($"Three programs with the same options create a cluster. They run {Copies} copies of a service, and leader-only work.");
+        Console.WriteLine("Each program calls the service by its name 50 times a second. Each program is killed once, when it has copies.");
+        for (int host = 0; host < Hosts; host++)
         {
-            await StartAsync(host);
+            await RunRoundAsync(() => host);
         }
 
-        var rounds = new List<Round>();
-        while (Math.Min(rounds.Count(r => r.Role == "leader"), rounds.Count(r => r.Role == "follower")) < kills)
+        await WaitForQuietAsync(() => true);
+        Console.WriteLine("All three programs are managers again.");
+        if (stays)
         {
-            TimeSpan ready = _now;
-            await ReadUntilAsync(() => _holder >= 0 && _copies.Count == FailoverHost.Copies && _now - ready > QuietTime && _now - _lastFailure > QuietTime);
-            (int killed, string role, TimeSpan start) = (_holder, _roles[_holder], _clock.Elapsed);
-            (_failures, _lastFailure) = (0, start);
-            await KillAsync(killed);
-            await ReadUntilAsync(() => _now > start && !_copies.ContainsValue(killed));
-            TimeSpan copies = _now - start;
-            await ReadUntilAsync(() => _holder != killed);
-            var round = new Round(role, copies.TotalSeconds, (_now - start).TotalSeconds, (_lastFailure - start).TotalSeconds);
-            rounds.Add(round);
-            Console.WriteLine(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{role}: copies {round.Copies:0.00} s, leader-only work {round.LeaderOnly:0.00} s, "
-                + $"{_failures} failed calls, the last after {round.LastFailure:0.00} s"));
-            await StartAsync(killed);
+            Console.WriteLine($"Try: curl http://{_addresses[Hosts]}/tasks\nPress Ctrl-C to stop the cluster.");
+            await foreach (var _ in _events.Reader.ReadAllAsync(stop))
+            {
+                // The events must not collect in memory.
+            }
         }
-
-        return rounds;
     }
 
-    private async Task StartAsync(int host)
+    private async Task MeasureAsync(int kills)
     {
-        string[] join = _token.Length == 0 ? ["", ""] : [_addresses[host == 0 ? 1 : 0], _token];
-        string[] arguments = ["failover-host", Path.Combine(directory, $"host-{host + 1}"), _addresses[host], .. join];
-        Process process = _processes[host] = Process.Start(
-            new ProcessStartInfo(Environment.ProcessPath!, arguments) { RedirectStandardOutput = true, RedirectStandardInput = true })!;
-        process.OutputDataReceived += (_, e) => _lines.Writer.TryWrite((host, (e.Data ?? "").Split(' '), _clock.Elapsed));
+        var all = new List<Round>();
+        while (Math.Min(all.Count(r => r.Role == "leader"), all.Count(r => r.Role == "follower")) < kills)
+        {
+            all.Add(await RunRoundAsync(() => _holder));
+        }
+
+        foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
+        {
+            Console.WriteLine($"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
+                + $"leader-only work {Summarize(rounds, r => r.LeaderOnly)}, last failed call {Summarize(rounds, r => r.LastFailure)}");
+        }
+    }
+
+    private async Task<Round> RunRoundAsync(Func<int> select)
+    {
+        await WaitForQuietAsync(() => _copies.ContainsValue(select()));
+        int killed = select();
+        (string role, bool wasHolder, TimeSpan start) = (_roles[killed], _holder == killed, _clock.Elapsed);
+        (_failures, _lastFailure) = (0, start);
+        await KillAsync(killed);
+        await ReadUntilAsync("the copies run elsewhere", () => _now > start && !_copies.ContainsValue(killed));
+        TimeSpan copies = _now - start;
+        await ReadUntilAsync("the leader-only work runs elsewhere", () => _holder != killed);
+        TimeSpan leaderOnly = wasHolder ? _now - start : TimeSpan.Zero;
+        await ReadUntilAsync("no call fails", () => _now - _lastFailure > QuietTime);
+        var round = new Round(role, copies.TotalSeconds, leaderOnly.TotalSeconds, (_lastFailure - start).TotalSeconds);
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"kill -9 of host-{killed + 1} ({role}): copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
+            + $"{round.LeaderOnly:0.00} s; {_failures} calls failed, the last after {round.LastFailure:0.00} s"));
+        _roles[killed] = "";
+        Start(killed);
+        return round;
+    }
+
+    private Task WaitForQuietAsync(Func<bool> condition) => ReadUntilAsync(
+        "three managers run all work",
+        () => !_roles.Contains("") && _holder >= 0 && _copies.Count == Copies && _now - _lastStart > QuietTime && _now - _lastFailure > QuietTime
+            && condition());
+
+    private void Start(int host)
+    {
+        string[] arguments =
+        [
+            "--node-name", $"host-{host + 1}", "--cluster-dir", directory, "--peers", string.Join(',', _addresses[..Hosts]),
+            "--listen", _addresses[host], "--urls", $"http://{_addresses[Hosts + host]}",
+        ];
+        var info = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, Environment = { ["Cluster__Secret"] = _secret } };
+        Process process = _processes[host] = Process.Start(info)!;
+        process.OutputDataReceived += (_, e) => Report(host, e.Data ?? "");
         process.BeginOutputReadLine();
-        _roles[host] = "";
-        await ReadUntilAsync(() => _roles[host] is "leader" or "follower");
     }
 
     private async Task KillAsync(int host)
@@ -112,32 +170,65 @@ internal sealed class FailoverScenario(string directory)
         using Process? process = _processes[host];
         _processes[host] = null;
         process?.Kill();
-        await (process?.WaitForExitAsync() ?? Task.CompletedTask);
+        await (process?.WaitForExitAsync(CancellationToken.None) ?? Task.CompletedTask);
     }
 
-    // Each running process prints a line for each call. So the time also advances if nothing else happens.
-    private async Task ReadUntilAsync(Func<bool> condition)
+    private void Report(int host, string line) => _events.Writer.TryWrite((host, line.Split(' '), _clock.Elapsed));
+
+    // Reports the result of each call, so the time also advances if nothing else happens. Only the calls of managers count.
+    private async Task CallAsync(int host)
     {
-        using var limit = new CancellationTokenSource(Limit);
+        var server = new Uri($"http://{_addresses[Hosts + host]}");
+        using var timer = new PeriodicTimer(CallInterval);
+        while (!stop.IsCancellationRequested && await timer.WaitForNextTickAsync(CancellationToken.None))
+        {
+            try
+            {
+                string[] managers = (await Http.GetStringAsync(new Uri(server, "managers"), stop)).Split('\n');
+                string? own = managers.Length == Hosts ? Array.Find(managers, m => m.StartsWith(_addresses[host] + " ", StringComparison.Ordinal)) : null;
+                using HttpResponseMessage? response = own is null ? null : await Http.GetAsync(new Uri(server, "greeter"), stop);
+                Report(host, response is null ? "starts" : $"call {response.StatusCode} {own}");
+            }
+            catch (Exception e) when (e is HttpRequestException or OperationCanceledException)
+            {
+                Report(host, "starts");
+            }
+        }
+    }
+
+    private async Task ReadUntilAsync(string what, Func<bool> condition)
+    {
+        TimeSpan end = _clock.Elapsed + Limit;
         while (!condition())
         {
-            (int host, string[] words, _now) = await _lines.Reader.ReadAsync(limit.Token);
-            switch (words)
+            (int host, string[] words, _now) = await _events.Reader.ReadAsync(stop);
+            Record(host, words);
+            if (_now > end)
             {
-                case ["token", string token]:
-                    _token = token;
-                    break;
-                case ["copy", string slot]:
-                    _copies[slot] = host;
-                    break;
-                case ["term", _]:
-                    _holder = host;
-                    break;
-                case [string result, string role]:
-                    _roles[host] = role;
-                    (_failures, _lastFailure) = result == "failed" ? (_failures + 1, _now) : (_failures, _lastFailure);
-                    break;
+                throw new TimeoutException($"this did not happen within {Limit}: {what}. The last output:\n{string.Join('\n', _lastLines)}");
             }
+        }
+    }
+
+    private void Record(int host, string[] words)
+    {
+        switch (words)
+        {
+            case ["copy", string slot, ..]:
+                (_copies[slot], _lastStart) = (host, _now);
+                break;
+            case ["term", ..]:
+                (_holder, _lastStart) = (host, _now);
+                break;
+            case ["call", string status, _, string role]:
+                _lastStart = _roles[host].Length == 0 ? _now : _lastStart;
+                _roles[host] = role;
+                (_failures, _lastFailure) = status == nameof(HttpStatusCode.OK) ? (_failures, _lastFailure) : (_failures + 1, _now);
+                break;
+            case not ["starts"]:
+                _lastLines.Enqueue($"host-{host + 1}: {string.Join(' ', words)}");
+                _ = _lastLines.Count > 60 && _lastLines.TryDequeue(out _);
+                break;
         }
     }
 

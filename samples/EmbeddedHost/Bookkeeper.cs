@@ -1,0 +1,14 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Hosting;
+
+namespace EmbeddedHost;
+
+/// <summary>Work that runs on at most one host at a time.</summary>
+internal sealed class Bookkeeper(LeaderTerm term) : BackgroundService
+{
+    protected override Task ExecuteAsync(CancellationToken stoppingToken)
+    {
+        Console.WriteLine($"term {term.Number} starts here");
+        return Task.Delay(Timeout.InfiniteTimeSpan, stoppingToken);
+    }
+}
