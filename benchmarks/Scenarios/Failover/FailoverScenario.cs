@@ -86,7 +86,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private static string[] FindFreeAddresses(int count)
     {
         HashSet<int> used = [.. IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Select(listener => listener.Port)];
-        return [.. Enumerable.Range(10_000 + (Environment.ProcessId % 500 * 10), 1_000).Except(used).Take(count).Select(port => $"127.0.0.1:{port}")];
+        return [.. Enumerable.Range(10_000 + (Environment.ProcessId % 190 * 10), 100).Except(used).Take(count).Select(port => $"127.0.0.1:{port}")];
     }
 
     private async Task ShowAsync(bool stays)
