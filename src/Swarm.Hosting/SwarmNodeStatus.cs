@@ -22,11 +22,8 @@ public sealed record SwarmNodeStatus(
     public SwarmNodeState State { get; internal init; }
 
     /// <summary>Gets the reason why the node is <see cref="SwarmNodeState.Locked"/> or <see cref="SwarmNodeState.Failed"/>, in one line.
-    /// While the node waits for its peers, it names the missing peers. Otherwise empty.</summary>
+    /// While a starting node waits for other machines, it says why, for example which peers are missing. Otherwise empty.</summary>
     public string StateReason { get; internal init; } = "";
-
-    /// <summary>Gets the reason why a starting node waits for other machines, in one line. Otherwise empty.</summary>
-    internal string WaitReason { get; init; } = "";
 
     /// <summary>
     /// Gets the time until the certificate of the node expires. Negative after it expired. Null if there is no certificate yet.

@@ -25,10 +25,6 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
     private readonly FormationCalls _calls = new(context.Options.Secret!.Trim(), context.Dependencies.Transport, context.Dependencies.Issuer, context.Time);
     private volatile PeerStateResponse _state = new();
-    private volatile string _waitReason = "";
-
-    /// <summary>Gets what the node waits for. Empty if it does not wait. Thread-safe.</summary>
-    public string WaitReason => _waitReason;
 
     private SwarmNodeDependencies Dependencies => context.Dependencies;
 
@@ -70,11 +66,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
-            throw new SwarmException(SwarmErrorCode.DeadlineExceeded, $"the node waited {timeout.TotalSeconds:0} s for its cluster: {_waitReason}");
-        }
-        finally
-        {
-            _waitReason = "";
+            throw new SwarmException(SwarmErrorCode.DeadlineExceeded, $"the node waited {timeout.TotalSeconds:0} s for its cluster: {context.WaitReason}");
         }
     }
 
@@ -238,12 +230,12 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 
     private void Report(string reason, bool isMistake)
     {
-        if (reason == _waitReason)
+        if (reason == context.WaitReason)
         {
             return;
         }
 
-        _waitReason = reason;
+        context.ReportWait(reason);
         if (isMistake)
         {
             HostingLog.PeersDoNotMatch(context.Logger, reason);

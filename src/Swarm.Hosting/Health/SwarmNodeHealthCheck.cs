@@ -39,9 +39,9 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
     {
         if (status.Phase != SwarmNodePhase.Running)
         {
-            yield return status.StateReason.Length > 0
-                ? $"the node cannot work in its cluster ({status.State}): {status.StateReason}"
-                : status.WaitReason.Length > 0 ? status.WaitReason : $"the node is not running: {status.Phase}";
+            yield return status.StateReason.Length == 0 ? $"the node is not running: {status.Phase}"
+                : status.Phase == SwarmNodePhase.Starting ? status.StateReason
+                : $"the node cannot work in its cluster ({status.State}): {status.StateReason}";
             yield break;
         }
 

@@ -130,8 +130,7 @@ internal sealed class NodeTelemetry : IDisposable
             session.Problem)
         {
             State = State,
-            StateReason = _context.Peers?.WaitReason is { Length: > 0 } waitReason ? waitReason : StateReason,
-            WaitReason = Phase == SwarmNodePhase.Starting ? _context.WaitReason : "",
+            StateReason = StateReason.Length == 0 && Phase == SwarmNodePhase.Starting ? _context.WaitReason : StateReason,
             CertificateRemaining = credentials?.NotAfter - _context.Time.GetUtcNow(),
             CertificateLifetime = credentials is null ? TimeSpan.Zero : credentials.NotAfter - credentials.NotBefore,
             CertificateProblem = _renewalProblem,
