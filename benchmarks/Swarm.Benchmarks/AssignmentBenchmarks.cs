@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using BenchmarkDotNet.Attributes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Manager;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Benchmarks;
 
@@ -57,7 +57,7 @@ public class AssignmentBenchmarks
         var snapshot = new StoreSnapshot();
         for (int i = 0; i < Tasks; i++)
         {
-            snapshot.Tasks.Add(new ApiTask
+            snapshot.Tasks.Add(new ClusterTask
             {
                 Id = "task" + i,
                 NodeId = NodeId,
@@ -65,7 +65,7 @@ public class AssignmentBenchmarks
                 Slot = (ulong)i + 1,
                 DesiredState = i == 0 ? desired : TaskState.Running,
                 Spec = new TaskSpec { Container = new ContainerSpec { Image = "nginx", Env = { "A=1", "B=2" } } },
-                Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+                Status = new ClusterTaskStatus { State = TaskState.Running },
             });
         }
 

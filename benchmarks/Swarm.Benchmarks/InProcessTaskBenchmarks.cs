@@ -2,9 +2,9 @@
 using BenchmarkDotNet.Attributes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Benchmarks;
 
@@ -13,7 +13,7 @@ namespace Swarm.Benchmarks;
 public class InProcessTaskBenchmarks
 {
     private const int Tasks = 10_000;
-    private readonly ApiTask[] _tasks = new ApiTask[Tasks];
+    private readonly ClusterTask[] _tasks = new ClusterTask[Tasks];
     private InProcessExecutor _executor = null!;
 
     [GlobalSetup]
@@ -28,7 +28,7 @@ public class InProcessTaskBenchmarks
         });
         for (int i = 0; i < Tasks; i++)
         {
-            _tasks[i] = new ApiTask
+            _tasks[i] = new ClusterTask
             {
                 Id = $"task{i}",
                 Spec = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = "idle" }) },

@@ -3,8 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Benchmarks;
 
@@ -17,7 +15,7 @@ internal sealed class SchedulingLoad
     private static readonly DateTimeOffset Now = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
     private readonly Node[] _nodes = [.. Enumerable.Range(0, NodeCount).Select(CreateNode)];
-    private readonly ApiTask[] _tasks;
+    private readonly ClusterTask[] _tasks;
 
     /// <summary>Creates the nodes and tasks.</summary>
     /// <param name="services">The number of services. Each service has the same number of tasks.</param>
@@ -26,15 +24,15 @@ internal sealed class SchedulingLoad
     public SchedulingLoad(int services, Annotations? labels = null, Action<TaskSpec>? change = null)
     {
         TaskSpec[] specs = [.. Enumerable.Range(0, services).Select(_ => CreateSpec(change))];
-        _tasks = [.. Enumerable.Range(0, TaskCount).Select(i => new ApiTask
+        _tasks = [.. Enumerable.Range(0, TaskCount).Select(i => new ClusterTask
         {
             Id = $"task{i:D21}",
             ServiceId = $"service{i % services:D18}",
             ServiceAnnotations = labels,
-            SpecVersion = new Api.Objects.Version { Index = 7 },
+            SpecVersion = new ObjectVersion { Index = 7 },
             Slot = (ulong)(i / services) + 1,
             DesiredState = TaskState.Running,
-            Status = new TaskStatus { State = TaskState.Pending },
+            Status = new ClusterTaskStatus { State = TaskState.Pending },
             Spec = specs[i % services],
         })];
     }
@@ -50,7 +48,7 @@ internal sealed class SchedulingLoad
             queue.NodeChanged(node);
         }
 
-        foreach (ApiTask task in _tasks)
+        foreach (ClusterTask task in _tasks)
         {
             queue.TaskChanged(task, Now);
         }

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using BenchmarkDotNet.Attributes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Benchmarks;
 
@@ -33,7 +33,7 @@ public class StoreBenchmarks : IDisposable
         {
             int n = i;
             _ids[i] = ids.NewId();
-            _ = _writer.SubmitAsync("fill", tx => tx.Create(new ApiTask
+            _ = _writer.SubmitAsync("fill", tx => tx.Create(new ClusterTask
             {
                 Id = _ids[n],
                 ServiceId = $"service-{n % Services}",
@@ -69,8 +69,8 @@ public class StoreBenchmarks : IDisposable
             for (int i = 0; i < updates; i++)
             {
                 _next = (_next + 7919) % Tasks;
-                ApiTask task = tx.Get<ApiTask>(_ids[_next])!;
-                tx.Update(task.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Running, Timestamp = tx.Now }));
+                ClusterTask task = tx.Get<ClusterTask>(_ids[_next])!;
+                tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Running, Timestamp = tx.Now }));
             }
         });
         _mailbox.RunAll();
@@ -79,10 +79,10 @@ public class StoreBenchmarks : IDisposable
 
     /// <summary>Reads one task by its id.</summary>
     [Benchmark]
-    public ApiTask? Get()
+    public ClusterTask? Get()
     {
         _next = (_next + 7919) % Tasks;
-        return _writer.Committed.Get<ApiTask>(_ids[_next]);
+        return _writer.Committed.Get<ClusterTask>(_ids[_next]);
     }
 
     /// <summary>Reads the 100 tasks of a service with the index.</summary>
@@ -90,7 +90,7 @@ public class StoreBenchmarks : IDisposable
     public int TasksByService()
     {
         int count = 0;
-        foreach (ApiTask task in _writer.Committed.TasksByService("service-42"))
+        foreach (ClusterTask task in _writer.Committed.TasksByService("service-42"))
         {
             count += task.Id.Length;
         }
@@ -103,7 +103,7 @@ public class StoreBenchmarks : IDisposable
     public int All()
     {
         int count = 0;
-        foreach (ApiTask task in _writer.Committed.All<ApiTask>())
+        foreach (ClusterTask task in _writer.Committed.All<ClusterTask>())
         {
             count += task.Id.Length;
         }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Runtime;
 
 namespace FolderExecutor;
@@ -8,7 +9,7 @@ namespace FolderExecutor;
 /// </summary>
 public class FolderExecutor(string root) : ExecutorBase("folder")
 {
-    protected override ITaskController NewController(Swarm.Api.Objects.Task task, ITaskDependencies dependencies) =>
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
         new FolderTaskController(root, task);
 
     // The agent calls this method when a manager has sent the tasks of the node. Folders of other tasks are deleted.

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
 
 namespace FolderExecutor;
@@ -8,7 +9,7 @@ namespace FolderExecutor;
 /// Controls one task. The parent directory of its folder (copying, ready, live or ended) is the complete state of the task. The state
 /// changes only by renaming. So after a crash of the agent, the next agent can continue.
 /// </summary>
-internal sealed class FolderTaskController(string root, Swarm.Api.Objects.Task task) : TaskControllerBase(task)
+internal sealed class FolderTaskController(string root, ClusterTask task) : TaskControllerBase(task)
 {
     private bool WasStarted => Directory.Exists(Folder("live")) || Directory.Exists(Folder("ended"));
 

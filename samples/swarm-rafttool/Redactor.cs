@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.RaftTool;
 
@@ -66,7 +65,7 @@ internal static class Redactor
                 Redact(service.Spec?.Task);
                 Redact(service.PreviousSpec?.Task);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 Redact(task.Spec);
                 break;
         }

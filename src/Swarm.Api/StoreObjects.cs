@@ -22,7 +22,7 @@ public sealed partial class Service : IStoreObject
     IStoreObject IStoreObject.WithMeta(Meta? meta) => WithMeta(meta);
 }
 
-public sealed partial class Task : IStoreObject
+public sealed partial class ClusterTask : IStoreObject
 {
     ObjectKind IStoreObject.Kind => ObjectKind.Task;
 

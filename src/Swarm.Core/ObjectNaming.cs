@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core;
 
@@ -23,7 +22,7 @@ public static class ObjectNaming
         {
             // A new node has not reported its host name yet.
             Node { Description.Hostname: { Length: > 0 } hostname } => hostname,
-            ApiTask task => TaskNaming.Name(task),
+            ClusterTask task => TaskNaming.Name(task),
             _ => o.Name,
         };
     }
@@ -40,7 +39,7 @@ public static class ObjectNaming
         Secret secret => secret.Spec?.Annotations,
         Config config => config.Spec?.Annotations,
         Cluster cluster => cluster.Spec?.Annotations,
-        ApiTask task => task.Annotations,
+        ClusterTask task => task.Annotations,
         _ => null,
     };
 }

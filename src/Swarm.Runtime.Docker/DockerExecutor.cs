@@ -10,7 +10,6 @@ using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Images;
 using Swarm.Runtime.Docker.Networks;
-using ApiTask = Swarm.Api.Objects.Task;
 using NodeDescription = Swarm.Api.NodeDescription;
 using TaskSpec = Swarm.Api.TaskSpec;
 
@@ -151,14 +150,14 @@ public sealed class DockerExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public override bool CanRun(ApiTask task)
+    public override bool CanRun(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Spec?.RuntimeCase is TaskSpec.RuntimeOneofCase.Container or TaskSpec.RuntimeOneofCase.Attachment;
     }
 
     /// <inheritdoc/>
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
     {
         if (task.Spec.RuntimeCase == TaskSpec.RuntimeOneofCase.Attachment)
         {

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -40,10 +39,10 @@ public abstract class ExecutorBase : IExecutor
     public virtual Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     /// <inheritdoc/>
-    public virtual bool CanRun(ApiTask task) => RuntimePlugins.NameOf(task) == RuntimeName;
+    public virtual bool CanRun(ClusterTask task) => RuntimePlugins.NameOf(task) == RuntimeName;
 
     /// <inheritdoc/>
-    public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
+    public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(dependencies);
@@ -62,10 +61,10 @@ public abstract class ExecutorBase : IExecutor
     /// <param name="task">A task of this executor's kind. Do not change it.</param>
     /// <param name="dependencies">The secrets and configs assigned to this node.</param>
     /// <returns>The controller. The caller disposes it.</returns>
-    protected abstract ITaskController NewController(ApiTask task, ITaskDependencies dependencies);
+    protected abstract ITaskController NewController(ClusterTask task, ITaskDependencies dependencies);
 
     /// <summary>Checks that the id of a task can be a part of the name of a directory or container.</summary>
-    private protected static void CheckId(ApiTask task)
+    private protected static void CheckId(ClusterTask task)
     {
         if (task.Id.Length is 0 or > 128 || !task.Id.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
         {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -53,7 +52,7 @@ public interface IExecutor
     /// <summary>Checks whether the task requests the runtime of this executor. Does not validate the task.</summary>
     /// <param name="task">The task. Do not change it.</param>
     /// <returns>True if <see cref="CreateController"/> accepts the task.</returns>
-    bool CanRun(ApiTask task);
+    bool CanRun(ClusterTask task);
 
     /// <summary>
     /// Creates the controller of one task, without side effects. The work of this task may still run, for example after a crash of the
@@ -63,7 +62,7 @@ public interface IExecutor
     /// <param name="dependencies">The secrets and configs assigned to this node.</param>
     /// <returns>The controller. The caller disposes it.</returns>
     /// <exception cref="Swarm.Core.SwarmException">InvalidArgument: <see cref="CanRun"/> is false for the task.</exception>
-    ITaskController CreateController(ApiTask task, ITaskDependencies dependencies);
+    ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies);
 
     /// <summary>Sets the keys that encrypt the network traffic of the node. Executors without networks ignore them.</summary>
     /// <param name="keys">All valid keys, newest first. Never log them.</param>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
@@ -28,7 +28,7 @@ public interface ITaskController : IAsyncDisposable
     /// <param name="task">The new definition. Do not change it.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A task that completes when the change is applied.</returns>
-    Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default);
+    Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Prepares the task, so that it can start immediately. Validates the specification, creates directories and downloads images.

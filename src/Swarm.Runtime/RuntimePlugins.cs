@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -26,7 +26,7 @@ public static class RuntimePlugins
     /// <param name="task">The task.</param>
     /// <returns>The kind of a generic task. <see cref="Docker"/> for containers and attachments. Empty for a task without a
     /// runtime.</returns>
-    public static string NameOf(ApiTask task) => RuntimeNames.Get(task.Spec);
+    public static string NameOf(ClusterTask task) => RuntimeNames.Get(task.Spec);
 
     /// <summary>Creates the plugin description of a runtime.</summary>
     /// <param name="runtimeName">The runtime name of the executor.</param>

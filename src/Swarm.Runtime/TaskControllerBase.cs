@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
@@ -16,7 +16,7 @@ public abstract class TaskControllerBase : ITaskController
 
     /// <summary>Creates a controller.</summary>
     /// <param name="task">The task. Do not change it.</param>
-    protected TaskControllerBase(ApiTask task)
+    protected TaskControllerBase(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         Definition = task;
@@ -24,10 +24,10 @@ public abstract class TaskControllerBase : ITaskController
     }
 
     /// <summary>The current definition of the task. Do not change it.</summary>
-    protected ApiTask Definition { get; private set; }
+    protected ClusterTask Definition { get; private set; }
 
     /// <inheritdoc/>
-    public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default) => CallAsync(
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => CallAsync(
         stop =>
         {
             Definition = task;

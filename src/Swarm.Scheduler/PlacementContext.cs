@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -14,7 +13,7 @@ public sealed class PlacementContext
     /// <summary>Creates a context, for example to test a plugin.</summary>
     /// <param name="task">The task.</param>
     /// <param name="objects">Reads the stored objects. Null means that there are none.</param>
-    public PlacementContext(ApiTask task, IObjectReader? objects = null)
+    public PlacementContext(ClusterTask task, IObjectReader? objects = null)
     {
         ArgumentNullException.ThrowIfNull(task);
         Task = task;
@@ -23,7 +22,7 @@ public sealed class PlacementContext
     }
 
     /// <summary>Gets the task. It represents all tasks of its service version, so do not use its id and its slot.</summary>
-    public ApiTask Task { get; }
+    public ClusterTask Task { get; }
 
     /// <summary>The requirements that the filters of this package check.</summary>
     internal TaskRequirements Requirements { get; }

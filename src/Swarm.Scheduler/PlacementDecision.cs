@@ -3,8 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Scheduler;
 
@@ -12,7 +10,7 @@ namespace Swarm.Scheduler;
 public sealed class PlacementDecision
 {
     private PlacementDecision(
-        ApiTask task, string nodeId, IReadOnlyList<GenericResource> claims, IReadOnlyList<VolumeAttachment> volumes, PlacementFailure? failure)
+        ClusterTask task, string nodeId, IReadOnlyList<GenericResource> claims, IReadOnlyList<VolumeAttachment> volumes, PlacementFailure? failure)
     {
         Task = task;
         NodeId = nodeId;
@@ -22,7 +20,7 @@ public sealed class PlacementDecision
     }
 
     /// <summary>Gets the task at the time of the decision.</summary>
-    public ApiTask Task { get; }
+    public ClusterTask Task { get; }
 
     /// <summary>Gets the id of the node. Empty if no node is suitable (see <see cref="Failure"/>).</summary>
     public string NodeId { get; }
@@ -42,16 +40,16 @@ public sealed class PlacementDecision
     /// </summary>
     /// <param name="now">The time for the status.</param>
     /// <returns>The copy. <see cref="Task"/> does not change.</returns>
-    public ApiTask Apply(Timestamp now) => Apply(Task, now);
+    public ClusterTask Apply(Timestamp now) => Apply(Task, now);
 
     /// <summary>Writes the decision to a copy of a newer version of the task, like <see cref="Apply(Timestamp)"/>.</summary>
     /// <param name="task">The stored version of the task.</param>
     /// <param name="now">The time for the status.</param>
     /// <returns>The copy. <paramref name="task"/> does not change.</returns>
-    public ApiTask Apply(ApiTask task, Timestamp now)
+    public ClusterTask Apply(ClusterTask task, Timestamp now)
     {
         ArgumentNullException.ThrowIfNull(task);
-        TaskStatus status = task.Status?.ShallowCopy() ?? new TaskStatus();
+        ClusterTaskStatus status = task.Status?.ShallowCopy() ?? new ClusterTaskStatus();
         status.Timestamp = now;
         status.Err = Failure?.Text ?? "";
         if (Failure is not null)
@@ -65,15 +63,15 @@ public sealed class PlacementDecision
             : "scheduler assigned task to node";
         task = PendingReason.With(task, "");
         task = Volumes.Count > 0 ? task.WithSelectedVolumes(Volumes) : task;
-        ApiTask placed = Claims.Count > 0 ? task.WithAssignedGenericResources(Claims) : task.ShallowCopy();
+        ClusterTask placed = Claims.Count > 0 ? task.WithAssignedGenericResources(Claims) : task.ShallowCopy();
         placed.Status = status;
         placed.NodeId = NodeId;
         return placed;
     }
 
     internal static PlacementDecision On(
-        ApiTask task, NodeInfo node, IReadOnlyList<GenericResource> claims, IReadOnlyList<VolumeAttachment> volumes) =>
+        ClusterTask task, NodeInfo node, IReadOnlyList<GenericResource> claims, IReadOnlyList<VolumeAttachment> volumes) =>
         new(task, node.Id, claims, volumes, null);
 
-    internal static PlacementDecision None(ApiTask task, PlacementFailure failure) => new(task, "", [], [], failure);
+    internal static PlacementDecision None(ClusterTask task, PlacementFailure failure) => new(task, "", [], [], failure);
 }

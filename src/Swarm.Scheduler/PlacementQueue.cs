@@ -3,7 +3,6 @@ using System.Runtime.ExceptionServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -79,7 +78,7 @@ public sealed class PlacementQueue
     /// </summary>
     /// <param name="task">The new version of the task.</param>
     /// <param name="now">The current time. It is also the time of a failure that has no time.</param>
-    public void TaskChanged(ApiTask task, DateTimeOffset now)
+    public void TaskChanged(ClusterTask task, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(task);
         AddChange(Nodes.AddOrUpdateTask(task, now));
@@ -140,7 +139,7 @@ public sealed class PlacementQueue
     /// </param>
     /// <returns>True if work is left: <paramref name="commit"/> stopped the run, or more explanations must be updated.</returns>
     public bool Run(
-        DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ApiTask, Exception, bool>? trySkip = null)
+        DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip = null)
     {
         ArgumentNullException.ThrowIfNull(commit);
         if (Nodes.Networks.TakeFreedNetworks())
@@ -220,7 +219,7 @@ public sealed class PlacementQueue
     /// A change can help a task with a preassigned node if it is a change of this node. It can help other tasks if it affects a filter that
     /// rejected them, and if the node is now suitable.
     /// </remarks>
-    private void FindHelpedGroups(Func<ApiTask, Exception, bool>? trySkip)
+    private void FindHelpedGroups(Func<ClusterTask, Exception, bool>? trySkip)
     {
         if (_changed.Count == 0)
         {
@@ -276,9 +275,9 @@ public sealed class PlacementQueue
     }
 
     private bool RunOrSkip(
-        TaskGroup group, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ApiTask, Exception, bool>? trySkip)
+        TaskGroup group, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip)
     {
-        ApiTask first = group.First!;
+        ClusterTask first = group.First!;
         try
         {
             return RunGroup(group, now, commit);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
@@ -39,7 +39,7 @@ public sealed class TaskPlacer
     /// The reason why a task got no node. The reason also applies to all tasks after it. Null if all tasks were placed, or if the callback
     /// stopped.
     /// </returns>
-    public PlacementFailure? Place(IReadOnlyList<ApiTask> tasks, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
+    public PlacementFailure? Place(IReadOnlyList<ClusterTask> tasks, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
     {
         ArgumentNullException.ThrowIfNull(tasks);
         ArgumentNullException.ThrowIfNull(commit);
@@ -51,7 +51,7 @@ public sealed class TaskPlacer
     /// <param name="tasks">Tasks that differ only in their slots. They must not have a node.</param>
     /// <param name="now">The current time. It decides which failures are recent.</param>
     /// <returns>A decision for each task, in the same order.</returns>
-    public IReadOnlyList<PlacementDecision> Place(IReadOnlyList<ApiTask> tasks, DateTimeOffset now)
+    public IReadOnlyList<PlacementDecision> Place(IReadOnlyList<ClusterTask> tasks, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(tasks);
         var decisions = new List<PlacementDecision>(tasks.Count);
@@ -73,7 +73,7 @@ public sealed class TaskPlacer
     /// </summary>
     /// <param name="task">A task with a node.</param>
     /// <returns>A decision with the same node, or with the reason why the node is not suitable.</returns>
-    public PlacementDecision Check(ApiTask task)
+    public PlacementDecision Check(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         var context = new PlacementContext(task, Objects);
@@ -94,7 +94,7 @@ public sealed class TaskPlacer
     /// <param name="now">The current time.</param>
     /// <param name="commit">Receives each placement.</param>
     /// <returns>The reason why the last task got no node. Otherwise null.</returns>
-    internal PlacementFailure? Place(Func<ApiTask?> getNext, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
+    internal PlacementFailure? Place(Func<ClusterTask?> getNext, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
     {
         if (getNext() is not { } first)
         {
@@ -105,7 +105,7 @@ public sealed class TaskPlacer
         var group = new GroupContext(Nodes, Plugins, context, now);
         IReadOnlyList<NodeAttribute> labels = PreferenceTree.LabelsOf(first);
         ICandidates candidates = labels.Count > 0 ? new PreferenceTree(group, labels) : group.Rank(CandidateOrder.Of(group), []);
-        ApiTask task = first;
+        ClusterTask task = first;
         while (true)
         {
             if (candidates.Take() is not { } node)
@@ -136,7 +136,7 @@ public sealed class TaskPlacer
     }
 
     /// <summary>Whether at least one of the nodes can run a task.</summary>
-    internal bool FitsAny(ApiTask task, IEnumerable<NodeInfo> nodes)
+    internal bool FitsAny(ClusterTask task, IEnumerable<NodeInfo> nodes)
     {
         var context = new PlacementContext(task, Objects);
         foreach (NodeInfo node in nodes)
@@ -150,7 +150,7 @@ public sealed class TaskPlacer
         return false;
     }
 
-    private PlacementDecision Decide(ApiTask task, NodeInfo node, PlacementContext context) => PlacementDecision.On(
+    private PlacementDecision Decide(ClusterTask task, NodeInfo node, PlacementContext context) => PlacementDecision.On(
         task, node, Plugins.Reserve(context, node), Nodes.Volumes.Select(context.Requirements.Volumes, node.Node, out _));
 
     internal void Book(PlacementDecision decision, DateTimeOffset now)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store;
 
@@ -66,24 +65,24 @@ public interface IStoreReader
     /// <summary>Gets the tasks of a service.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <returns>The tasks, ordered by slot, then by id.</returns>
-    IEnumerable<ApiTask> TasksByService(string serviceId);
+    IEnumerable<ClusterTask> TasksByService(string serviceId);
 
     /// <summary>Gets the tasks of one slot of a service.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <param name="slot">The slot. Tasks of a global service have slot 0.</param>
     /// <returns>The tasks.</returns>
-    IEnumerable<ApiTask> TasksBySlot(string serviceId, ulong slot);
+    IEnumerable<ClusterTask> TasksBySlot(string serviceId, ulong slot);
 
     /// <summary>Gets the tasks that are assigned to a node.</summary>
     /// <param name="nodeId">The id of the node. An empty id returns no tasks.</param>
     /// <returns>The tasks, ordered by the id of their service, then by id.</returns>
-    IEnumerable<ApiTask> TasksByNode(string nodeId);
+    IEnumerable<ClusterTask> TasksByNode(string nodeId);
 
     /// <summary>Gets the tasks of a service that are assigned to a node.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <param name="nodeId">The id of the node.</param>
     /// <returns>The tasks.</returns>
-    IEnumerable<ApiTask> TasksByServiceAndNode(string serviceId, string nodeId);
+    IEnumerable<ClusterTask> TasksByServiceAndNode(string serviceId, string nodeId);
 
     /// <summary>Gets the nodes with an observed role.</summary>
     /// <param name="role">The role.</param>

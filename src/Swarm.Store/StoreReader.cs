@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tables;
 using Swarm.Store.Trees;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store;
 
@@ -74,20 +73,20 @@ public abstract class StoreReader : IStoreReader
     }
 
     /// <inheritdoc/>
-    public IEnumerable<ApiTask> TasksByService(string serviceId) =>
-        Lookup<ApiTask>(TableSchema.TaskByService, new(serviceId, ""), IndexDepth.First, canBeLong: true);
+    public IEnumerable<ClusterTask> TasksByService(string serviceId) =>
+        Lookup<ClusterTask>(TableSchema.TaskByService, new(serviceId, ""), IndexDepth.First, canBeLong: true);
 
     /// <inheritdoc/>
-    public IEnumerable<ApiTask> TasksBySlot(string serviceId, ulong slot) =>
-        Lookup<ApiTask>(TableSchema.TaskByService, new(serviceId, "", slot, ""), IndexDepth.Number);
+    public IEnumerable<ClusterTask> TasksBySlot(string serviceId, ulong slot) =>
+        Lookup<ClusterTask>(TableSchema.TaskByService, new(serviceId, "", slot, ""), IndexDepth.Number);
 
     /// <inheritdoc/>
-    public IEnumerable<ApiTask> TasksByNode(string nodeId) =>
-        Lookup<ApiTask>(TableSchema.TaskByNode, new(nodeId, ""), IndexDepth.First);
+    public IEnumerable<ClusterTask> TasksByNode(string nodeId) =>
+        Lookup<ClusterTask>(TableSchema.TaskByNode, new(nodeId, ""), IndexDepth.First);
 
     /// <inheritdoc/>
-    public IEnumerable<ApiTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
-        Lookup<ApiTask>(TableSchema.TaskByNode, new(nodeId, serviceId, 0, ""), IndexDepth.Second);
+    public IEnumerable<ClusterTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
+        Lookup<ClusterTask>(TableSchema.TaskByNode, new(nodeId, serviceId, 0, ""), IndexDepth.Second);
 
     /// <inheritdoc/>
     public IEnumerable<Node> NodesByRole(NodeRole role) =>

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Store.Tables;
 using Swarm.Store.Trees;
 using Swarm.Store.Writer;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store;
 
@@ -136,7 +135,7 @@ public sealed class StoreView : StoreReader
         snapshot.Nodes.AddRange(All<Node>());
         snapshot.Services.AddRange(All<Service>());
         snapshot.Networks.AddRange(All<Network>());
-        snapshot.Tasks.AddRange(All<ApiTask>());
+        snapshot.Tasks.AddRange(All<ClusterTask>());
         snapshot.Clusters.AddRange(All<Cluster>());
         snapshot.Secrets.AddRange(All<Secret>());
         snapshot.Resources.AddRange(All<Resource>());

@@ -4,7 +4,6 @@ using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests;
 
@@ -31,7 +30,7 @@ public sealed class AgentChaosTests
         FakeManager[] managers = [new("a:1"), new("b:1"), new("c:1")];
         var world = new AgentWorld(seed, managers);
         var chance = new SeededRandom(seed, 99);
-        var desired = new SortedDictionary<string, ApiTask>(StringComparer.Ordinal);
+        var desired = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
         int names = 0;
         foreach (FakeManager manager in managers)
         {
@@ -57,7 +56,7 @@ public sealed class AgentChaosTests
     }
 
     private static void Disturb(
-        AgentWorld world, FakeManager[] managers, SeededRandom chance, SortedDictionary<string, ApiTask> desired, ref int names)
+        AgentWorld world, FakeManager[] managers, SeededRandom chance, SortedDictionary<string, ClusterTask> desired, ref int names)
     {
         FakeManager manager = managers[chance.Next(managers.Length)];
         switch (chance.Next(10))
@@ -109,7 +108,7 @@ public sealed class AgentChaosTests
         }
     }
 
-    private static bool Converged(AgentWorld world, FakeManager[] managers, SortedDictionary<string, ApiTask> desired)
+    private static bool Converged(AgentWorld world, FakeManager[] managers, SortedDictionary<string, ClusterTask> desired)
     {
         FakeManager? serving = managers.FirstOrDefault(static manager => manager.Sessions.LastOrDefault() is { } s && !s.Messages.IsOver);
         return serving is not null
@@ -118,7 +117,7 @@ public sealed class AgentChaosTests
             && world.Executor.World.Where(pair => !desired.ContainsKey(pair.Key)).All(static pair => !pair.Value.IsRunning);
     }
 
-    private static bool IsAsWanted(ApiTask task, TaskStatus? reported, FakeWork? work) =>
+    private static bool IsAsWanted(ClusterTask task, ClusterTaskStatus? reported, FakeWork? work) =>
         reported is not null && work is not null && (task.DesiredState == TaskState.Running
             ? reported.State == TaskState.Running == work.IsRunning && (work.IsRunning || reported.State.IsTerminal())
             : reported.State.IsTerminal() && !work.IsRunning);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
 
@@ -80,7 +81,7 @@ public sealed class AgentRestartTests
         Assert.All(_world.Executor.World.Values, static work => Assert.True(work.IsRunning));
         Assert.DoesNotContain(_world.Executor.Calls, static call => call.StartsWith("reconcile", StringComparison.Ordinal));
 
-        _manager.Assign(Samples.Put(FakeNetworks.CreateTask("t1").WithStatus(new TaskStatus { State = known })));
+        _manager.Assign(Samples.Put(FakeNetworks.CreateTask("t1").WithStatus(new ClusterTaskStatus { State = known })));
         _manager.IsUp = true;
         _world.Until(() => _manager.Sessions.Count == 2, "a new session");
         _world.UntilReported("t1", TaskState.Running);
@@ -101,7 +102,7 @@ public sealed class AgentRestartTests
     public void Start_StoreIsOld_WorkContinuesUntilAManagerSendsTheTasks(TaskState stored)
     {
         _world.Options.Networks = new FakeNetworks(_world.Executor.Calls);
-        Api.Objects.Task[] tasks = [.. ((string[])["t1", "t2", "old"]).Select(static id => FakeNetworks.CreateTask(id))];
+        ClusterTask[] tasks = [.. ((string[])["t1", "t2", "old"]).Select(static id => FakeNetworks.CreateTask(id))];
         _manager.Assign([.. tasks.Select(Samples.Put)]);
         _world.Start();
         Assert.All(tasks, task => _world.UntilReported(task.Id, TaskState.Running));
@@ -109,7 +110,7 @@ public sealed class AgentRestartTests
         _manager.Crash();
         var store = new InMemoryTaskStateStore();
         _world.OtherStore = store;
-        store.WriteAsync([new("t1", new StoredTask(tasks[0], new TaskStatus { State = stored }, true))], CancellationToken.None);
+        store.WriteAsync([new("t1", new StoredTask(tasks[0], new ClusterTaskStatus { State = stored }, true))], CancellationToken.None);
         _world.Executor.Calls.Clear();
 
         _world.Start();
@@ -160,7 +161,7 @@ public sealed class AgentRestartTests
 
         _world.Executors = [new FakeExecutor("other")];
         _world.OtherStore = storeWasLost ? new InMemoryTaskStateStore() : null;
-        _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new TaskStatus { State = TaskState.Running })));
+        _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
         _world.Start();
         _world.Until(() => _manager.Sessions.Count == 2, "a new session");
         _world.For(TimeSpan.FromMinutes(10));

@@ -4,7 +4,6 @@ using System.Reflection;
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Swarm.Api.Objects;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Api.Tests;
 
@@ -86,11 +85,11 @@ public sealed class ShallowCopyTests
 
         Service changed = wire
             .WithSpec(wire.Spec.WithAnnotations(wire.Spec.Annotations.WithName("db")))
-            .WithMeta(new Meta { Version = new Version { Index = 9 } });
+            .WithMeta(new Meta { Version = new ObjectVersion { Index = 9 } });
 
         Service expected = Service.Parser.ParseFrom(wire.ToByteArray());
         expected.Spec.Annotations.Name = "db";
-        expected.Meta = new Meta { Version = new Version { Index = 9 } };
+        expected.Meta = new Meta { Version = new ObjectVersion { Index = 9 } };
         Assert.Equal(expected.ToByteArray(), changed.ToByteArray());
         Assert.Contains("web", wire.ToString(), StringComparison.Ordinal);
         Assert.True(changed.ToByteArray().AsSpan().EndsWith(Samples.UnknownField(8)));

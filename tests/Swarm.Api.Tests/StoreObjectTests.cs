@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Google.Protobuf.Reflection;
 using Swarm.Api.Objects;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Api.Tests;
 
@@ -18,7 +17,7 @@ public sealed class StoreObjectTests
         MessageDescriptor type = Contracts.Messages.Single(m => m.FullName == "docker.swarmkit.v1." + kind);
         var stored = (IStoreObject)Samples.Make(type, 1);
         byte[] before = stored.ToByteArray();
-        var meta = new Meta { Version = new Version { Index = 5 } };
+        var meta = new Meta { Version = new ObjectVersion { Index = 5 } };
         IStoreObject changed = stored.WithMeta(meta);
 
         Assert.Equal(kind, stored.Kind);

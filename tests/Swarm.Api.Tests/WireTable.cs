@@ -9,6 +9,12 @@ internal static partial class WireTable
 {
     private static readonly string[] Packages = ["docker.swarmkit.v1.", "raftpb.", "google.protobuf."];
 
+    // .NET uses SwarmKit's names of these messages. The wire does not contain them.
+    private static readonly Dictionary<string, string> OtherNames = new()
+    {
+        ["ClusterTask"] = "Task", ["ClusterTaskStatus"] = "TaskStatus", ["ObjectVersion"] = "Version",
+    };
+
     /// <summary>Gets the lines of the stored table, with the declaration to which they belong.</summary>
     public static IEnumerable<string> Expected()
     {
@@ -110,7 +116,7 @@ internal static partial class WireTable
         {
             if (name.StartsWith(package, StringComparison.Ordinal))
             {
-                return name[package.Length..];
+                return OtherNames.GetValueOrDefault(name[package.Length..], name[package.Length..]);
             }
         }
 

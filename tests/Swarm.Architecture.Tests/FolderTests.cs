@@ -21,7 +21,6 @@ public sealed class FolderTests
         global using System.Linq;
         global using System.Threading;
         global using System.Threading.Tasks;
-        global using Task = System.Threading.Tasks.Task;
         """;
 
     private static readonly Dictionary<string, Layout> Layouts = new()

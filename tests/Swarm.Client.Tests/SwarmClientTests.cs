@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests;
 
@@ -211,7 +210,7 @@ public sealed class SwarmClientTests
         {
             State = UpdateStatus.Types.UpdateState.RollbackCompleted, Message = "update rolled back due to failure or early termination of task bad",
         };
-        ApiTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "command not found: /nope");
+        ClusterTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "command not found: /nope");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(service);
         await manager.PutAsync(failed);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core.Tests;
 
@@ -34,6 +33,6 @@ public sealed class ObjectNamingTests
         Assert.All(named, static o => Assert.Equal("own", ObjectNaming.GetName(o)));
         Assert.Equal("", ObjectNaming.GetName(new Service()));
         Assert.Equal(
-            "web.2.id1", ObjectNaming.GetName(new ApiTask { Id = "id1", Slot = 2, ServiceAnnotations = new Annotations { Name = "web" } }));
+            "web.2.id1", ObjectNaming.GetName(new ClusterTask { Id = "id1", Slot = 2, ServiceAnnotations = new Annotations { Name = "web" } }));
     }
 }

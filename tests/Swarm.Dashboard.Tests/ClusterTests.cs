@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
 using Swarm.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Tests;
 
@@ -58,7 +57,7 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
         Service service = await cluster.Client.Services.CreateAsync(TestWorkload.Service(
             "large", 1, static spec => spec.Task.Placement = new Placement { Constraints = { "node.labels.disk == ssd" } }));
         await cluster.Cluster.WaitUntilAsync(
-            "the task waits", state => state.All<ApiTask>().Any(t => t.ServiceId == service.Id && t.Status.Err.Length > 0));
+            "the task waits", state => state.All<ClusterTask>().Any(t => t.ServiceId == service.Id && t.Status.Err.Length > 0));
 
         ServiceDetails details = (await App.GetAsync($"api/services/{service.Id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
         SlotDetails slot = Assert.Single(details.Slots);

@@ -15,7 +15,7 @@ public sealed class ActionTests(LargeCluster cluster)
     [Fact]
     public async Task Scale_ShowsWhatWillHappen_ThenScales()
     {
-        (ServiceHandle service, string page) = await cluster.CreateAsync(Service.Replicated("scaled", 2).Image("shop/scaled:1"));
+        (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("scaled", 2).Image("shop/scaled:1"));
         await using Tab tab = await cluster.OpenAsync(page);
         await tab.ClickAsync(".actions button", "Scale");
         await tab.SeeAsync("dialog", "scaled already needs 2 tasks");
@@ -33,13 +33,13 @@ public sealed class ActionTests(LargeCluster cluster)
     [Fact]
     public async Task Change_AfterTheServiceChanged_ShowsTheNewEffectsFirst()
     {
-        (ServiceHandle service, string page) = await cluster.CreateAsync(Service.Replicated("contested", 1).Image("shop/contested:1"));
+        (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("contested", 1).Image("shop/contested:1"));
         await using Tab tab = await cluster.OpenAsync(page);
         await tab.ClickAsync(".actions button", "Scale");
         await tab.FillAsync("dialog input", "3");
         await tab.SeeAsync("dialog .effects", "Starts 2 tasks");
 
-        await service.UpdateAsync(static spec => Service.From(spec).Replicas(2), TestContext.Current.CancellationToken);
+        await service.UpdateAsync(static spec => ServiceBuilder.From(spec).Replicas(2), TestContext.Current.CancellationToken);
         await tab.ClickAsync(Confirm, "Scale to 3");
         await tab.SeeAsync("dialog .error");
         await tab.SeeAsync("dialog .effects", "Starts 1 task");
@@ -52,7 +52,7 @@ public sealed class ActionTests(LargeCluster cluster)
     [Fact]
     public async Task Image_Updated_HistoryShowsItAndReturnsToIt()
     {
-        (ServiceHandle service, string page) = await cluster.CreateAsync(Service.Replicated("updated", 3).Image("shop/updated:1"));
+        (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("updated", 3).Image("shop/updated:1"));
         await using Tab tab = await cluster.OpenAsync(page);
         await tab.ClickAsync(".actions button", "Change image");
         await tab.FillAsync("dialog input", "shop/updated:2");

@@ -42,12 +42,12 @@ public sealed class ClusterPageTests(LargeCluster cluster)
     [Fact]
     public async Task Cluster_Changes_PageFollowsWithoutReloading()
     {
-        (ServiceHandle service, _) = await cluster.CreateAsync(Service.Replicated("live").Image("shop/live:1"));
+        (ServiceHandle service, _) = await cluster.CreateAsync(ServiceBuilder.Replicated("live").Image("shop/live:1"));
         await using Tab tab = await cluster.OpenAsync();
         await tab.RunAsync<bool>("() => window.isSamePage = true");
         await SeeAsync("1 / 1");
 
-        await service.UpdateAsync(static spec => Service.From(spec).Replicas(3), Cancellation);
+        await service.UpdateAsync(static spec => ServiceBuilder.From(spec).Replicas(3), Cancellation);
         await SeeAsync("3 / 3");
         cluster.Containers.OfService(service.Id).First().Stop(1);
         await SeeAsync("2 / 3");

@@ -64,7 +64,7 @@ public sealed class PictureTests(LargeCluster cluster)
     [Fact]
     public async Task Logs_OfAllNodes_ArePictured()
     {
-        (ServiceHandle service, string page) = await cluster.CreateAsync(Service.Replicated("orders", 8).Image("shop/orders:3.4"));
+        (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("orders", 8).Image("shop/orders:3.4"));
         await using Tab tab = await cluster.OpenAsync(page + "/logs");
         int number = 1000;
         for (int i = 0; i < 4; i++)

@@ -36,7 +36,7 @@ public sealed class ProblemTests(LargeCluster cluster)
     [Fact]
     public async Task Logs_OfAllNodes_AreOneStream()
     {
-        (ServiceHandle service, string page) = await cluster.CreateAsync(Service.Replicated("talker", 3).Image("shop/talker:1"));
+        (ServiceHandle service, string page) = await cluster.CreateAsync(ServiceBuilder.Replicated("talker", 3).Image("shop/talker:1"));
         await using Tab tab = await cluster.OpenAsync(page + "/logs");
         await tab.WaitAsync("the earlier lines of all tasks are visible", "document.querySelectorAll('.log > div').length === 6");
 

@@ -37,7 +37,7 @@ public sealed class SignedInSite : IAsyncLifetime
     public async ValueTask InitializeAsync()
     {
         _cluster = await TestCluster.StartAsync(new TestClusterOptions { Workers = 0, Executors = static _ => [new SimulatedContainers()] });
-        ServiceHandle web = await Client.Services.CreateAsync(Service.Replicated("web", 1).Image("nginx:1.29"));
+        ServiceHandle web = await Client.Services.CreateAsync(ServiceBuilder.Replicated("web", 1).Image("nginx:1.29"));
         await web.WaitAsync(new ServiceWaitOptions { Timeout = TestLimits.Hang });
         TaskId = (await Client.Tasks.ListAsync()).Single(static t => t.Status.State == Api.TaskState.Running).Id;
         Address = new Uri($"http://127.0.0.1:{TestPorts.Take()}/");

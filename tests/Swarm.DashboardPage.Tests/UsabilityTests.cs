@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.DashboardPage.Tests.Browsing;
 using Swarm.DashboardPage.Tests.Simulation;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.DashboardPage.Tests;
 
@@ -83,7 +82,7 @@ public sealed class UsabilityTests(LargeCluster cluster)
                 return await cluster.FindNodeAsync("node-7");
             case "task":
                 Service service = await cluster.Client.Services.ResolveAsync("shop_cart", TestContext.Current.CancellationToken);
-                IReadOnlyList<ApiTask> tasks = await cluster.Client.Tasks.ListAsync(
+                IReadOnlyList<ClusterTask> tasks = await cluster.Client.Tasks.ListAsync(
                     new ListTasksRequest.Types.Filters { ServiceIds = { service.Id }, DesiredStates = { TaskState.Running } },
                     TestContext.Current.CancellationToken);
                 return $"/tasks/{tasks[0].Id}";

@@ -14,7 +14,6 @@ using Swarm.Docker.Testing;
 using Swarm.Runtime.Docker;
 using Swarm.Store;
 using Swarm.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -103,11 +102,11 @@ public sealed class BadInputCluster : IAsyncLifetime
     }
 
     /// <summary>Waits until a task of a service matches the condition.</summary>
-    internal async Task<ApiTask> UntilTaskAsync(string service, string what, Func<ApiTask, bool> desired)
+    internal async Task<ClusterTask> UntilTaskAsync(string service, string what, Func<ClusterTask, bool> desired)
     {
-        ApiTask? found = null;
+        ClusterTask? found = null;
         string Seen() => string.Join("; ", Tasks(_cluster.State).Select(static t => $"{t.Status.State} '{t.Status.Err}'"));
-        IEnumerable<ApiTask> Tasks(StoreView state) => state.All<ApiTask>().Where(t => t.ServiceAnnotations?.Name == service);
+        IEnumerable<ClusterTask> Tasks(StoreView state) => state.All<ClusterTask>().Where(t => t.ServiceAnnotations?.Name == service);
         try
         {
             await _cluster.WaitUntilAsync(
@@ -121,7 +120,7 @@ public sealed class BadInputCluster : IAsyncLifetime
         return found!;
     }
 
-    internal Task<ApiTask> UntilRunsAsync(string service) =>
+    internal Task<ClusterTask> UntilRunsAsync(string service) =>
         UntilTaskAsync(service, $"a task of {service} runs", static t => t.Status.State == TaskState.Running);
 
     /// <summary>
@@ -129,7 +128,7 @@ public sealed class BadInputCluster : IAsyncLifetime
     /// </summary>
     internal async Task<string> FailsAsync(string service, TaskState state, params string[] words)
     {
-        ApiTask task = await UntilTaskAsync(service, $"a task of {service} fails", static t => t.Status.Err.Length > 0);
+        ClusterTask task = await UntilTaskAsync(service, $"a task of {service} fails", static t => t.Status.Err.Length > 0);
         string listed = (await Ctl.SucceedAsync("task", "ls", "--all")).Split('\n').Single(
             line => line.StartsWith(task.Id, StringComparison.Ordinal));
         string inspected = await Ctl.SucceedAsync("task", "inspect", task.Id);

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -22,7 +21,7 @@ public sealed partial class BadInputTests
     {
         await CreatePublishingAsync(
             "web", "name=own;target=80;published=8081;mode=host", "--ports", "name=any;target=80;mode=host", "--args", "web");
-        ApiTask task = await on.UntilRunsAsync("web");
+        ClusterTask task = await on.UntilRunsAsync("web");
 
         PortConfig[] told = [.. task.Status.PortStatus.Ports.OrderBy(static p => p.Name, StringComparer.Ordinal)];
         Assert.Equal([("any", 80U), ("own", 80U)], told.Select(static p => (p.Name, p.TargetPort)));

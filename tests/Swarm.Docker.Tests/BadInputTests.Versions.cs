@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using ContainerInspectResponse = Docker.DotNet.Models.ContainerInspectResponse;
 using MountType = Swarm.Api.Mount.Types.Type;
 
@@ -92,7 +91,7 @@ public sealed partial class BadInputTests
         spec.Task.LogDriver = new Api.Driver { Options = { ["max-size"] = "1m" } };
         await on.Client.Services.CreateAsync(spec, Cancel);
 
-        ApiTask task = await on.UntilRunsAsync("oldest");
+        ClusterTask task = await on.UntilRunsAsync("oldest");
 
         ContainerInspectResponse container = await on.Others.Containers.InspectContainerAsync(task.Status.Container.ContainerId, Cancel);
         Assert.True(container.State!.Running);

@@ -4,7 +4,6 @@ using System.Text;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using MountType = Swarm.Api.Mount.Types.Type;
 using ContainerInspectResponse = Docker.DotNet.Models.ContainerInspectResponse;
 using ImageTagParameters = Docker.DotNet.Models.ImageTagParameters;
@@ -107,7 +106,7 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
     {
         await on.Client.Services.CreateAsync(WithCredentials("right-password", BadInputRegistry.Password, "1"), Cancel);
 
-        ApiTask task = await on.UntilRunsAsync("right-password");
+        ClusterTask task = await on.UntilRunsAsync("right-password");
 
         ContainerInspectResponse container = await on.Others.Containers.InspectContainerAsync(task.Status.Container.ContainerId, Cancel);
         Assert.True(container.State!.Running);
@@ -168,7 +167,7 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
         await on.Ctl.SucceedAsync(
             "service", "create", "--name", "again", "--image", $"{BadInputCluster.Absent}/app:1", "--restart-delay", "200ms",
             "--constraint", $"node.hostname=={BadInputCluster.Present}");
-        ApiTask first = await on.UntilTaskAsync("again", "a task fails", static t => t.Status.Err.Length > 0);
+        ClusterTask first = await on.UntilTaskAsync("again", "a task fails", static t => t.Status.Err.Length > 0);
         await on.UntilTaskAsync("again", "another fails", t => t.Id != first.Id && t.Status.Err.Length > 0);
 
         string whole = await on.Ctl.SucceedAsync("service", "inspect", "again");
@@ -188,10 +187,10 @@ public sealed partial class BadInputTests(BadInputCluster on) : IClassFixture<Ba
         await on.Ctl.SucceedAsync(
             "service", "create", "--name", "heals", "--image", $"127.0.0.1:{port}/app:1", "--restart-delay", "200ms",
             "--constraint", $"node.hostname=={BadInputCluster.Present}");
-        ApiTask rejected = await on.UntilTaskAsync("heals", "a task is rejected", static t => t.Status.State == TaskState.Rejected);
+        ClusterTask rejected = await on.UntilTaskAsync("heals", "a task is rejected", static t => t.Status.State == TaskState.Rejected);
 
         await using BadInputRegistry registry = await BadInputRegistry.StartAsync(on.Engine, port, locked: false);
-        ApiTask runs = await on.UntilRunsAsync("heals");
+        ClusterTask runs = await on.UntilRunsAsync("heals");
 
         Assert.NotEqual(rejected.Id, runs.Id);
         Assert.Equal(rejected.Slot, runs.Slot);

@@ -7,7 +7,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using Engines = Docker.DotNet.Models;
 
 namespace Swarm.Docker.Tests;
@@ -217,7 +216,7 @@ public sealed class BehaviourCluster : ICollectionFixture<BehaviourCluster>, IAs
 
     internal async Task<BehaviourView> LookAsync(params int[] without)
     {
-        IReadOnlyList<ApiTask> tasks = await Client.Tasks.ListAsync();
+        IReadOnlyList<ClusterTask> tasks = await Client.Tasks.ListAsync();
         var containers = new List<(int, Engines.ContainerListResponse)>();
         for (int engine = 0; engine < _clients.Length; engine++)
         {

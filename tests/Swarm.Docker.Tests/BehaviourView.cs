@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using ContainerListResponse = Docker.DotNet.Models.ContainerListResponse;
 
 namespace Swarm.Docker.Tests;
@@ -9,12 +8,12 @@ namespace Swarm.Docker.Tests;
 /// <summary>The tasks of the manager and the containers of all engines at one time. Includes containers that have ended.</summary>
 internal sealed class BehaviourView
 {
-    private readonly IReadOnlyList<ApiTask> _known;
+    private readonly IReadOnlyList<ClusterTask> _known;
     private readonly IReadOnlyList<(int Engine, ContainerListResponse Container)> _containers;
     private readonly (string Task, int Engine)[] _believed;
 
     public BehaviourView(
-        IReadOnlyList<ApiTask> known,
+        IReadOnlyList<ClusterTask> known,
         IReadOnlyDictionary<string, int> engineOfNode,
         IReadOnlyList<(int Engine, ContainerListResponse Container)> containers)
     {

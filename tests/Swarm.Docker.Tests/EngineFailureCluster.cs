@@ -10,7 +10,6 @@ using Swarm.EndToEnd.Testing;
 using Swarm.Runtime.Docker;
 using Swarm.Store;
 using Swarm.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using TestCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.Docker.Tests;
@@ -89,16 +88,16 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         return service;
     }
 
-    public static ApiTask[] Running(StoreView state, Service service) =>
+    public static ClusterTask[] Running(StoreView state, Service service) =>
         [.. state.TasksByService(service.Id).Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
 
     public Task UntilRunningAsync(Service service, int count, TimeSpan? timeout = null) =>
         WaitUntilAsync($"{count} tasks run", state => Running(state, service).Length == count, timeout);
 
     /// <summary>Waits until a task of a service matches the condition.</summary>
-    public async Task<ApiTask> UntilTaskAsync(Service service, string what, Func<ApiTask, bool> desired)
+    public async Task<ClusterTask> UntilTaskAsync(Service service, string what, Func<ClusterTask, bool> desired)
     {
-        ApiTask? found = null;
+        ClusterTask? found = null;
         await WaitUntilAsync(what, state => (found = state.TasksByService(service.Id).FirstOrDefault(desired)) is not null);
         return found!;
     }
@@ -143,7 +142,7 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
         check();
     }
 
-    public string Tasks() => string.Join('\n', Cluster.State.All<ApiTask>().OrderBy(t => t.Slot).Select(t =>
+    public string Tasks() => string.Join('\n', Cluster.State.All<ClusterTask>().OrderBy(t => t.Slot).Select(t =>
         $"{t.Id} {t.ServiceAnnotations?.Name}.{t.Slot} on {t.NodeId}: {t.Status.State}, wanted {t.DesiredState}: {t.Status.Message} {t.Status.Err}"));
 
     public async ValueTask DisposeAsync()
@@ -168,14 +167,14 @@ internal sealed class EngineFailureCluster : IAsyncDisposable
     private async Task<string?> MismatchAsync()
     {
         StoreView state = Cluster.State;
-        ApiTask[] running = [.. state.All<ApiTask>().Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
+        ClusterTask[] running = [.. state.All<ClusterTask>().Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
         var seen = new List<string>();
         foreach (DockerClient engine in _others)
         {
             foreach (var container in await engine.Containers.ListContainersAsync(new() { All = true }, Cancel))
             {
                 string taskId = container.Labels["com.docker.swarm.task.id"];
-                if (state.Get<ApiTask>(taskId) is null)
+                if (state.Get<ClusterTask>(taskId) is null)
                 {
                     return $"container {container.Names[0]} belongs to no task";
                 }

@@ -2,7 +2,6 @@
 using System.Diagnostics;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -24,7 +23,7 @@ public sealed class EngineFailureCrowdTests
         await on.UntilRunningAsync(service, Count, TestLimits.LongRun);
         TimeSpan started = watch.Elapsed;
 
-        ApiTask[] tasks = [.. on.Cluster.State.TasksByService(service.Id)];
+        ClusterTask[] tasks = [.. on.Cluster.State.TasksByService(service.Id)];
         Assert.Equal(Count, tasks.Length);
         Assert.All(tasks, t => Assert.Equal("", t.Status.Err));
         await on.UntilContainersMatchAsync();

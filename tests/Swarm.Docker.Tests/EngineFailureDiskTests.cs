@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Docker.Tests;
@@ -27,7 +26,7 @@ public sealed class EngineFailureDiskTests
 
         await on.Engines[0].FillDiskAsync(Cancel);
         Service during = await on.Client.Services.CreateAsync(EngineFailureCluster.Spec("during", 2), cancellationToken: Cancel);
-        ApiTask rejected = await on.UntilTaskAsync(
+        ClusterTask rejected = await on.UntilTaskAsync(
             during, "a task is rejected", t => t.Status.State is TaskState.Rejected or TaskState.Failed);
         Assert.Contains(Full, rejected.Status.Err, StringComparison.OrdinalIgnoreCase);
         await on.Ctl.ShowsAsync("during", Full);

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -20,11 +19,11 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
     [Fact]
     public async Task Kill_OneOfThree_IsReplacedInItsSlotAndTheReasonSaysWhatHappened()
     {
-        (Service service, ApiTask hit, string container) = await StartAsync("killed");
+        (Service service, ClusterTask hit, string container) = await StartAsync("killed");
 
         await Containers.KillContainerAsync(container, new() { Signal = "SIGKILL" }, Cancel);
 
-        ApiTask failed = await IsReplacedAsync(service, hit);
+        ClusterTask failed = await IsReplacedAsync(service, hit);
         Assert.Equal(TaskState.Failed, failed.Status.State);
         Assert.Equal("task: non-zero exit (137): killed from outside by SIGKILL", failed.Status.Err);
         await Cluster.Ctl.ShowsAsync("killed", failed.Status.Err);
@@ -34,11 +33,11 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
     [Fact]
     public async Task RemoveByForce_OneOfThree_IsReplacedInItsSlotAndTheReasonSaysWhatHappened()
     {
-        (Service service, ApiTask hit, string container) = await StartAsync("removed");
+        (Service service, ClusterTask hit, string container) = await StartAsync("removed");
 
         await Containers.RemoveContainerAsync(container, new() { Force = true }, Cancel);
 
-        ApiTask failed = await IsReplacedAsync(service, hit);
+        ClusterTask failed = await IsReplacedAsync(service, hit);
         Assert.Equal(TaskState.Failed, failed.Status.State);
         Assert.Equal($"container removed.{hit.Slot}.{hit.Id} was removed from outside", failed.Status.Err);
         await Cluster.Ctl.ShowsAsync("removed", failed.Status.Err);
@@ -48,11 +47,11 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
     [Fact]
     public async Task Stop_ProgramEndsWell_IsCompleteAndReplaced()
     {
-        (Service service, ApiTask hit, string container) = await StartAsync("stopped");
+        (Service service, ClusterTask hit, string container) = await StartAsync("stopped");
 
         await Containers.StopContainerAsync(container, new() { WaitBeforeKillSeconds = 5 }, Cancel);
 
-        ApiTask ended = await IsReplacedAsync(service, hit);
+        ClusterTask ended = await IsReplacedAsync(service, hit);
         Assert.Equal(TaskState.Complete, ended.Status.State);
         Assert.Equal("finished", ended.Status.Message);
         await RemoveAsync(service);
@@ -63,7 +62,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
     {
         ServiceSpec spec = EngineFailureCluster.Spec("once", 1);
         spec.Task.Restart.Condition = Api.RestartPolicy.Types.RestartCondition.OnFailure;
-        (Service service, ApiTask hit, string container) = await StartAsync(spec);
+        (Service service, ClusterTask hit, string container) = await StartAsync(spec);
 
         await Containers.StopContainerAsync(container, new() { WaitBeforeKillSeconds = 5 }, Cancel);
 
@@ -76,7 +75,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
     [Fact]
     public async Task Pause_ThenUnpause_NothingIsReplaced()
     {
-        (Service service, ApiTask hit, string container) = await StartAsync("frozen");
+        (Service service, ClusterTask hit, string container) = await StartAsync("frozen");
         string[] before = Ids(service);
 
         await Containers.PauseContainerAsync(container, Cancel);
@@ -105,7 +104,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         await Cluster.Engines[0].StopAsync(Cancel);
         Service service = await Cluster.Client.Services.CreateAsync(EngineFailureCluster.Spec("waits", 1), cancellationToken: Cancel);
 
-        ApiTask waits = await Cluster.UntilTaskAsync(service, "a task reports what it waits for", static t => t.Status.Err.Length > 0);
+        ClusterTask waits = await Cluster.UntilTaskAsync(service, "a task reports what it waits for", static t => t.Status.Err.Length > 0);
         Assert.Equal(TaskState.Preparing, waits.Status.State);
         Assert.Equal(
             $"the Docker Engine at {Cluster.Engines[0].Endpoint.OriginalString} cannot be reached: the socket does not exist. Start the engine. "
@@ -128,7 +127,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
             Reservations = new Api.Resources { NanoCpus = 50_000_000, MemoryBytes = 16 << 20 },
         };
         Service service = await Cluster.CreateAsync(spec);
-        ApiTask task = Assert.Single(EngineFailureCluster.Running(Cluster.Cluster.State, service));
+        ClusterTask task = Assert.Single(EngineFailureCluster.Running(Cluster.Cluster.State, service));
         TestClusterNode node = Cluster.Cluster.Nodes.Single(n => n.Id == task.NodeId);
 
         await Cluster.Cluster.KillAsync(node);
@@ -144,13 +143,13 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         await RemoveAsync(service);
     }
 
-    private Task<(Service Service, ApiTask Hit, string Container)> StartAsync(string name) => StartAsync(
+    private Task<(Service Service, ClusterTask Hit, string Container)> StartAsync(string name) => StartAsync(
         EngineFailureCluster.Spec(name, 3));
 
-    private async Task<(Service Service, ApiTask Hit, string Container)> StartAsync(ServiceSpec spec)
+    private async Task<(Service Service, ClusterTask Hit, string Container)> StartAsync(ServiceSpec spec)
     {
         Service service = await Cluster.CreateAsync(spec);
-        ApiTask hit = EngineFailureCluster.Running(Cluster.Cluster.State, service)[0];
+        ClusterTask hit = EngineFailureCluster.Running(Cluster.Cluster.State, service)[0];
         return (service, hit, hit.Status.Container.ContainerId);
     }
 
@@ -158,7 +157,7 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
         [.. EngineFailureCluster.Running(Cluster.Cluster.State, service).Select(t => t.Id)];
 
     // The tasks of the other slots do not change.
-    private async Task<ApiTask> IsReplacedAsync(Service service, ApiTask hit)
+    private async Task<ClusterTask> IsReplacedAsync(Service service, ClusterTask hit)
     {
         Dictionary<ulong, string> others = Cluster.Cluster.State.TasksByService(service.Id)
             .Where(t => t.Slot != hit.Slot).ToDictionary(t => t.Slot, t => t.Id);
@@ -166,8 +165,8 @@ public sealed class EngineFailureFromOutsideTests(EngineFailureFromOutsideTests.
             service, $"slot {hit.Slot} runs again", t => t.Slot == hit.Slot && t.Id != hit.Id && t.Status.State == TaskState.Running);
         await Cluster.UntilContainersMatchAsync();
         Assert.Equal(3, EngineFailureCluster.Running(Cluster.Cluster.State, service).Select(t => t.Slot).Distinct().Count());
-        Assert.All(others, o => Assert.Equal(TaskState.Running, Cluster.Cluster.State.Get<ApiTask>(o.Value)!.Status.State));
-        return Cluster.Cluster.State.Get<ApiTask>(hit.Id)!;
+        Assert.All(others, o => Assert.Equal(TaskState.Running, Cluster.Cluster.State.Get<ClusterTask>(o.Value)!.Status.State));
+        return Cluster.Cluster.State.Get<ClusterTask>(hit.Id)!;
     }
 
     private async Task RemoveAsync(Service service)

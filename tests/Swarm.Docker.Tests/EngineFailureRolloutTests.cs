@@ -4,7 +4,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Docker.Tests;
@@ -33,7 +32,7 @@ public sealed class EngineFailureRolloutTests
         Assert.NotEqual(UpdateState.Completed, State(on.Cluster.State));
 
         // The waiting tasks contain the reason.
-        ApiTask waiting = await on.UntilTaskAsync(
+        ClusterTask waiting = await on.UntilTaskAsync(
             service, "a task reports that its engine is not reachable",
             t => t.Status.Err.Contains("cannot be reached", StringComparison.Ordinal));
         Assert.Contains(waiting.NodeId, new[] { keeps, loses });
@@ -52,7 +51,7 @@ public sealed class EngineFailureRolloutTests
         Assert.Equal(Replicas, New(on.Cluster.State).Select(t => t.Slot).Distinct().Count());
 
         UpdateState? State(StoreView state) => state.Get<Service>(service.Id)!.UpdateStatus?.State;
-        ApiTask[] New(StoreView state) => [.. EngineFailureCluster.Running(state, service).Where(t => t.SpecVersion.Index != old)];
+        ClusterTask[] New(StoreView state) => [.. EngineFailureCluster.Running(state, service).Where(t => t.SpecVersion.Index != old)];
     }
 
     private static string NodeOf(EngineFailureCluster on, int engine) => on.Cluster.Nodes[engine + 1].Id;

@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -49,11 +48,11 @@ internal sealed class EngineUnderTest : IAsyncDisposable
         await Executor.ConfigureAsync(new Node { Id = NodeId }, Cancel);
     }
 
-    public static ApiTask TaskOf(string id, Action<Api.ContainerSpec>? change = null)
+    public static ClusterTask TaskOf(string id, Action<Api.ContainerSpec>? change = null)
     {
         var container = new Api.ContainerSpec { Image = PrivateEngine.Image };
         change?.Invoke(container);
-        return new ApiTask
+        return new ClusterTask
         {
             Id = id,
             NodeId = NodeId,
@@ -64,9 +63,9 @@ internal sealed class EngineUnderTest : IAsyncDisposable
         };
     }
 
-    public ITaskController Controller(ApiTask task) => Executor.CreateController(task, NoTaskDependencies.Instance);
+    public ITaskController Controller(ClusterTask task) => Executor.CreateController(task, NoTaskDependencies.Instance);
 
-    public async Task<ITaskController> RunAsync(ApiTask task)
+    public async Task<ITaskController> RunAsync(ClusterTask task)
     {
         ITaskController controller = Controller(task);
         await controller.PrepareAsync(Cancel);

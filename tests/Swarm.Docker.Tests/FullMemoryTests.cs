@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -22,7 +21,7 @@ public sealed class FullMemoryTests
         string memory = $"/proc/{holder}/root{on.Engine.Root}/data/secrets";
         await using var executor = new DockerExecutor(
             new DockerExecutorOptions { Endpoint = on.Engine.Endpoint, SecretsDirectory = memory });
-        ApiTask task = EngineUnderTest.TaskOf("secretive", static c => c.Secrets.Add(new SecretReference
+        ClusterTask task = EngineUnderTest.TaskOf("secretive", static c => c.Secrets.Add(new SecretReference
         {
             SecretId = "s", SecretName = "s", File = new FileTarget { Name = "s", Mode = 0x124 },
         }));

@@ -7,7 +7,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Docker.Testing;
 using Swarm.EndToEnd.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using Engines = Docker.DotNet.Models;
 
 namespace Swarm.Docker.Tests;
@@ -112,7 +111,7 @@ public sealed class HostClockTests : IAsyncLifetime
         }
 
         // The timestamps prove that the clocks were really changed: some objects were created one hour in the future.
-        ApiTask[] tasks = [.. (await Client.Tasks.ListAsync(new() { ServiceIds = { web.Id } }, Cancel))];
+        ClusterTask[] tasks = [.. (await Client.Tasks.ListAsync(new() { ServiceIds = { web.Id } }, Cancel))];
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         Assert.Contains(tasks, t => t.Status.Timestamp.ToDateTimeOffset() > now + TimeSpan.FromMinutes(30));
         Assert.Contains(tasks, t => t.Meta.CreatedAt.ToDateTimeOffset() > now + TimeSpan.FromMinutes(30));
@@ -178,7 +177,7 @@ public sealed class HostClockTests : IAsyncLifetime
         return started;
     }
 
-    private async Task<ApiTask[]> RunningAsync(Service service) =>
+    private async Task<ClusterTask[]> RunningAsync(Service service) =>
         [.. (await Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, Cancel))
             .Where(static t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
 

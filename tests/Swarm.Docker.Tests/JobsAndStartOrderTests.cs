@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Docker.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
-using ServiceSpecs = Swarm.Specs.Service;
+using Swarm.Specs;
 
 namespace Swarm.Docker.Tests;
 
@@ -26,7 +26,7 @@ public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLif
     public async Task Job_ContainersEndWithoutAnError_CompletesOnce()
     {
         ServiceHandle import = await cluster.Client.Services.CreateAsync(
-            ServiceSpecs.ReplicatedJob("import", completions: 5, maxConcurrent: 2)
+            ServiceBuilder.ReplicatedJob("import", completions: 5, maxConcurrent: 2)
                 .Image(PrivateEngine.Image).Container(static c => c.Command("sh", "-c", "exit 0")));
 
         ServiceProgress done = await import.WaitAsync(new ServiceWaitOptions { Timeout = TestLimits.Hang });
@@ -39,8 +39,8 @@ public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLif
     [Fact]
     public async Task StartAfter_DatabaseBecomesHealthy_StartsThePreparedContainers()
     {
-        await cluster.Client.Services.CreateAsync(ServiceSpecs.Replicated("web", 3).Image(PrivateEngine.Image).StartAfter("database"));
-        await cluster.Client.Services.CreateAsync(ServiceSpecs.Replicated("database").Image(PrivateEngine.Image).Change(spec =>
+        await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("web", 3).Image(PrivateEngine.Image).StartAfter("database"));
+        await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("database").Image(PrivateEngine.Image).Change(spec =>
         {
             spec.Task.Container.Mounts.Add(new Mount { Type = Mount.Types.Type.Bind, Source = _place.FullName, Target = "/place" });
             spec.Task.Container.Healthcheck = new HealthConfig
@@ -61,7 +61,7 @@ public sealed class JobsAndStartOrderTests(BehaviourCluster cluster) : IAsyncLif
         Assert.Equal(3, (await ListAsync("web")).Count);
     }
 
-    private async Task<IReadOnlyList<ApiTask>> ListAsync(string service)
+    private async Task<IReadOnlyList<ClusterTask>> ListAsync(string service)
     {
         string id = (await cluster.Client.Services.ResolveAsync(service)).Id;
         return await cluster.Client.Tasks.ListAsync(new() { ServiceIds = { id } });

@@ -13,7 +13,6 @@ using Swarm.Hosting;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
 using Swarm.Runtime.Process;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -62,7 +61,7 @@ internal sealed class SeveralExecutorsCluster : IAsyncDisposable
     /// <summary>Gets the number of running instances of a service on each node.</summary>
     public async Task<string> RunningAsync(string service)
     {
-        IReadOnlyList<ApiTask> tasks = await Client.Tasks.ListAsync(cancellationToken: Cancel);
+        IReadOnlyList<ClusterTask> tasks = await Client.Tasks.ListAsync(cancellationToken: Cancel);
         HashSet<string> ids = [.. tasks.Where(t => t.ServiceAnnotations.Name == service).Select(t => t.Id)];
         IEnumerable<string> nodes =
         [

@@ -7,7 +7,6 @@ using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Process;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests;
 
@@ -50,7 +49,7 @@ public sealed class SeveralExecutorsTests
         // A task that no node can run waits and reports the reason. It starts automatically after a suitable node has joined.
         var copy = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(new StringValue { Value = cluster.MakeFolder() }) };
         Service folders = await CreateAsync(cluster, "folders", new TaskSpec { Generic = copy }, 1);
-        ApiTask waiting = await WaitingAsync(cluster, folders);
+        ClusterTask waiting = await WaitingAsync(cluster, folders);
         Assert.Equal("no suitable node (missing plugin on 3 nodes: no executor for runtime folder)", waiting.Status.Err);
         Assert.Equal("missing-plugin=3", PendingReason.Of(waiting));
         Service pinned = await CreateAsync(cluster, "pinned", Containers, 1, "node.hostname==three");
@@ -88,9 +87,9 @@ public sealed class SeveralExecutorsTests
         return await cluster.Client.Services.CreateAsync(spec);
     }
 
-    private static async Task<ApiTask> WaitingAsync(SeveralExecutorsCluster cluster, Service service)
+    private static async Task<ClusterTask> WaitingAsync(SeveralExecutorsCluster cluster, Service service)
     {
-        ApiTask? waiting = null;
+        ClusterTask? waiting = null;
         await Eventually.TrueAsync($"the tasks of service {service.Spec.Annotations.Name} report why they wait", async () =>
         {
             waiting = (await cluster.Client.Tasks.ListAsync()).SingleOrDefault(t => t.ServiceId == service.Id && t.Status.Err.Length > 0);

@@ -141,7 +141,7 @@ public sealed class SwarmModeManagerTests : IAsyncLifetime
         {
             await CreateAsync(client, "password");
             await client.Services.CreateAsync(
-                Specs.Service.Replicated("web", replicas: 0).Image(PrivateEngine.Image).Container(static c => c.Secret("password"))
+                Specs.ServiceBuilder.Replicated("web", replicas: 0).Image(PrivateEngine.Image).Container(static c => c.Secret("password"))
                     .FollowSecret("password"),
                 Cancel);
             await client.Secrets.CreateVersionAsync("password", ByteString.CopyFromUtf8("next"), Cancel);

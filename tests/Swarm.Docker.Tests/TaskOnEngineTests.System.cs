@@ -2,8 +2,8 @@
 using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 using Config = Swarm.Api.Objects.Config;
 using SeccompMode = Swarm.Api.Privileges.Types.SeccompOpts.Types.SeccompMode;
 using Secret = Swarm.Api.Objects.Secret;
@@ -76,7 +76,7 @@ public sealed partial class TaskOnEngineTests
     public async Task Task_WithDevices_CanOpenThem()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ApiTask specified = EngineUnderTest.TaskOf("task1", static c =>
+        ClusterTask specified = EngineUnderTest.TaskOf("task1", static c =>
         {
             c.Command.Add(["sh", "-c", "test -c /dev/fuse && : <>/dev/fuse && echo reserved; test -c /disk && echo data >/disk && echo volume"]);
             c.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Cluster, Source = "disk", Target = "/disk" });

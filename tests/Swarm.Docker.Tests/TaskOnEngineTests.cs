@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 using Config = Swarm.Api.Objects.Config;
 using MountType = Swarm.Api.Mount.Types.Type;
 using Secret = Swarm.Api.Objects.Secret;
@@ -63,7 +62,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
             touch /memory/ready
             while :; do sleep 3600 & wait $!; done
             """;
-        ApiTask specified = EngineUnderTest.TaskOf("task1", c =>
+        ClusterTask specified = EngineUnderTest.TaskOf("task1", c =>
         {
             c.Command.Add(["sh", "-c", Program]);
             c.User = "1234";
@@ -184,7 +183,7 @@ public sealed partial class TaskOnEngineTests(TaskOnEngineTests.SharedEngine sha
     public async Task PrepareAsync_AgainAfterTheNodeRestarted_FindsTheContainerAndMakesNone()
     {
         await using EngineUnderTest on = await EngineUnderTest.OnAsync(shared.Engine);
-        ApiTask task = EngineUnderTest.TaskOf("task1");
+        ClusterTask task = EngineUnderTest.TaskOf("task1");
         await on.RunAsync(task);
         string[] before = await on.ContainersAsync();
 

@@ -34,7 +34,7 @@ public static class ExampleNodes
             })
             .UseInProcessExecutor(static work => work.Register(
                 ServiceName, static (context, stop) => Task.Delay(Timeout.InfiniteTimeSpan, context.Time, stop)))
-            .DeclareService(Service.Replicated(ServiceName).Work(ServiceName));
+            .DeclareService(ServiceBuilder.Replicated(ServiceName).Work(ServiceName));
         return builder;
     }
 }

@@ -28,7 +28,7 @@ public sealed class GatewayTests
             Tool.Path("Gateway"), [], "--urls", address, "--socket", cluster.Socket, "--Logging:LogLevel:Default=Warning");
         await using var swarm = new SwarmClient(cluster.Socket);
         ServiceHandle web = await swarm.Services.CreateAsync(
-            Service.Replicated("web")
+            ServiceBuilder.Replicated("web")
                 .Process(static process => process.Command(Tool.Replica).RunningWhenListening())
                 .Label(GatewayLabels.Path, "/")
                 .StopDelay(StopDelay)
@@ -40,12 +40,12 @@ public sealed class GatewayTests
 
         load.Start(Clients);
         await SeeTasksAsync(1);
-        web = await web.UpdateAsync(static spec => Service.From(spec).Replicas(5), Cancellation);
+        web = await web.UpdateAsync(static spec => ServiceBuilder.From(spec).Replicas(5), Cancellation);
         await SeeTasksAsync(5);
-        web = await web.UpdateAsync(static spec => Service.From(spec).Process(static p => p.Env("COLOUR", "blue")), Cancellation);
+        web = await web.UpdateAsync(static spec => ServiceBuilder.From(spec).Process(static p => p.Env("COLOUR", "blue")), Cancellation);
         await SeeTasksAsync(5);
         Assert.Contains("service web\n", await load.GetAsync("/by-name"), StringComparison.Ordinal);
-        web = await web.UpdateAsync(static spec => Service.From(spec).Replicas(2), Cancellation);
+        web = await web.UpdateAsync(static spec => ServiceBuilder.From(spec).Replicas(2), Cancellation);
         await SeeTasksAsync(2);
         await load.StopAsync();
 

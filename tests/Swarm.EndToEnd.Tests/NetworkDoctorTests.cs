@@ -12,7 +12,7 @@ public sealed class NetworkDoctorTests(NetworkCluster cluster)
     public async Task Doctor_HealthyThenBroken_FindsTheProblem_AndLeavesNoService()
     {
         (await cluster.CtlAsync("network", "create", "checked")).Succeeded();
-        await cluster.CreateWebAsync(Service.Global("shop").Network("checked").Publish(30083, 8080));
+        await cluster.CreateWebAsync(ServiceBuilder.Global("shop").Network("checked").Publish(30083, 8080));
 
         // A new port and new names need a moment until all hosts have them.
         ToolResult healthy = new(1, "", "");

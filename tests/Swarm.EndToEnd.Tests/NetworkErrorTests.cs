@@ -75,7 +75,7 @@ public sealed class NetworkErrorTests(NetworkCluster cluster)
     public async Task Port_OfAnotherProgramOnOneHost_WorksOnTheOthers_AndTheDoctorSaysWhy()
     {
         using TcpListener other = cluster.Listen(host: 2, 30091);
-        await cluster.CreateWebAsync(Service.Replicated("page").Publish(30091, 8080));
+        await cluster.CreateWebAsync(ServiceBuilder.Replicated("page").Publish(30091, 8080));
         await cluster.WaitUntilAsync("another host responds", async () =>
         {
             try

@@ -17,7 +17,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     public async Task Service_OnThreeHosts_HasItsPortOnEachHost_AndItsNameInTheNetwork()
     {
         (await cluster.CtlAsync("network", "create", "front")).Succeeded();
-        await cluster.CreateWebAsync(Service.Replicated("web", 2).Network("front", "www").Publish(30080, 8080));
+        await cluster.CreateWebAsync(ServiceBuilder.Replicated("web", 2).Network("front", "www").Publish(30080, 8080));
 
         // One host runs no task of the service.
         for (int host = 1; host <= NetworkCluster.Hosts; host++)
@@ -79,7 +79,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     [Fact]
     public async Task NetworkHost_OpensThePortOfTheTasksOnTheirNodes()
     {
-        await cluster.CreateWebAsync(Service.Global("plain").Network("host"));
+        await cluster.CreateWebAsync(ServiceBuilder.Global("plain").Network("host"));
 
         for (int host = 1; host <= NetworkCluster.Hosts; host++)
         {
@@ -92,7 +92,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     [Fact]
     public async Task Update_WhileClientsAskAllHosts_FailsNoRequest()
     {
-        await cluster.CreateWebAsync(Service.Replicated("rolling", 3).Publish(30081, 8080));
+        await cluster.CreateWebAsync(ServiceBuilder.Replicated("rolling", 3).Publish(30081, 8080));
         for (int host = 1; host <= NetworkCluster.Hosts; host++)
         {
             await UntilPageAsync(host, 30081, "service rolling");
@@ -123,7 +123,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     [Fact]
     public async Task LocalPort_ShowsTheAddressOfTheClient_AndUsesOnlyTasksOfTheHost()
     {
-        await cluster.CreateWebAsync(Service.Global("local").Publish(30082, 8080, new PublishOptions(IsLocal: true)));
+        await cluster.CreateWebAsync(ServiceBuilder.Global("local").Publish(30082, 8080, new PublishOptions(IsLocal: true)));
         var tasks = new HashSet<string>();
         for (int host = 1; host <= NetworkCluster.Hosts; host++)
         {
@@ -141,7 +141,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     public async Task PortOnOneAddress_IsClosedAtTheOthers()
     {
         var options = new PublishOptions(HostAddress: IPAddress.Parse("192.168.77.2"));
-        await cluster.CreateWebAsync(Service.Replicated("single").Publish(30084, 8080, options));
+        await cluster.CreateWebAsync(ServiceBuilder.Replicated("single").Publish(30084, 8080, options));
 
         await UntilPageAsync(2, 30084, "service single");
         await Assert.ThrowsAsync<HttpRequestException>(() => cluster.GetPageAsync(1, 30084));
@@ -153,7 +153,7 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     {
         string server = $".Process(\"{Tool.Replica}\", \"--address\", \"0.0.0.0\", \"--port\", \"80\")";
         await DocumentedCode.RunAsync(
-            "docs/client.md", "Network.Overlay(", ("/var/run/swarmd.sock", cluster.ControlSocket),
+            "docs/client.md", "NetworkBuilder.Overlay(", ("/var/run/swarmd.sock", cluster.ControlSocket),
             (".Image(\"redis:8\")", ".Process(\"/bin/sleep\", \"100000\")"), (".Image(\"nginx:alpine\")", server));
 
         for (int host = 1; host <= NetworkCluster.Hosts; host++)

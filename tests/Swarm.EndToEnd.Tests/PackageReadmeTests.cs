@@ -128,9 +128,9 @@ public sealed partial class PackageReadmeTests(PackageReadmeTests.ShopCluster sh
             Cluster = await TestCluster.StartAsync(workers: 0);
             await using var swarm = new SwarmClient(Cluster.Socket);
             (await swarm.Clients.CreateAsync("readme")).Save(ClientFile);
-            await swarm.Services.CreateAsync(Service.Replicated("hello").Work("hello"));
+            await swarm.Services.CreateAsync(ServiceBuilder.Replicated("hello").Work("hello"));
             await swarm.Services.CreateAsync(
-                Service.Replicated("shop").Process(static process => process.Command(Tool.Replica).RunningWhenListening()));
+                ServiceBuilder.Replicated("shop").Process(static process => process.Command(Tool.Replica).RunningWhenListening()));
             await swarm.Services.WaitAsync("shop", new ServiceWaitOptions { Timeout = TestLimits.Hang });
         }
 

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Runtime.Process;
 using Swarm.Store;
 using Swarm.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using TestCluster = Swarm.Testing.TestCluster;
 
 namespace Swarm.EndToEnd.Tests;
@@ -108,7 +107,7 @@ internal sealed class RealCluster : IAsyncDisposable
     private HashSet<string> Believed()
     {
         StoreView state = Nodes.State;
-        return [.. state.All<ApiTask>()
+        return [.. state.All<ClusterTask>()
             .Where(t => t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running).Select(t => t.Id)];
     }
 

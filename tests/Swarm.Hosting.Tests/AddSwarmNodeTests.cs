@@ -12,7 +12,6 @@ using Swarm.Core;
 using Swarm.Runtime;
 using Swarm.Security;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting.Tests;
 
@@ -340,9 +339,9 @@ public sealed class AddSwarmNodeTests : IDisposable
 
         public Task ConfigureAsync(Node node, CancellationToken cancellationToken) => inner.ConfigureAsync(node, cancellationToken);
 
-        public bool CanRun(ApiTask task) => inner.CanRun(task);
+        public bool CanRun(ClusterTask task) => inner.CanRun(task);
 
-        public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies) => inner.CreateController(task, dependencies);
+        public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) => inner.CreateController(task, dependencies);
 
         public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken) =>
             inner.SetNetworkBootstrapKeysAsync(keys, cancellationToken);

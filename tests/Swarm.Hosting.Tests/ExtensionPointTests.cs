@@ -12,7 +12,6 @@ using Swarm.Orchestration;
 using Swarm.Runtime;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting.Tests;
 
@@ -94,7 +93,7 @@ public sealed class ExtensionPointTests : IDisposable
         await host.StartAsync(cancellationToken);
         SwarmClient client = host.Services.GetRequiredService<SwarmClient>();
 
-        await client.Services.CreateAsync(Specs.Service.Replicated("work").Work("work"), cancellationToken);
+        await client.Services.CreateAsync(Specs.ServiceBuilder.Replicated("work").Work("work"), cancellationToken);
 
         await WaitForReasonAsync(client, "no good-day", cancellationToken).WaitAsync(TestLimits.Hang, cancellationToken);
         Node node = Assert.Single(await client.Nodes.ListAsync(cancellationToken: cancellationToken));
@@ -136,7 +135,7 @@ public sealed class ExtensionPointTests : IDisposable
         await client.Secrets.CreateAsync(
             new SecretSpec { Annotations = new Annotations { Name = "password" }, Driver = new Driver { Name = "vault" } }, cancellationToken);
         await client.Services.CreateAsync(
-            Specs.Service.Replicated("read").Work(work => work.Name("read").Secret("password")), cancellationToken);
+            Specs.ServiceBuilder.Replicated("read").Work(work => work.Name("read").Secret("password")), cancellationToken);
 
         (string task, string read) = await data.Task.WaitAsync(TestLimits.Hang, cancellationToken);
         Assert.Equal($"good-day {task}", read);
@@ -146,7 +145,7 @@ public sealed class ExtensionPointTests : IDisposable
     // The node can be not ready at first. Then the task has another reason.
     private static async Task WaitForReasonAsync(SwarmClient client, string reason, CancellationToken cancellationToken)
     {
-        await foreach (ObjectChange<ApiTask> change in client.Tasks.WatchAsync("work", cancellationToken: cancellationToken))
+        await foreach (ObjectChange<ClusterTask> change in client.Tasks.WatchAsync("work", cancellationToken: cancellationToken))
         {
             if (TaskReasons.Of(change.Value).Contains(reason, StringComparison.Ordinal))
             {
@@ -201,7 +200,7 @@ public sealed class ExtensionPointTests : IDisposable
     /// <summary>Provides the greeting and the id of the task.</summary>
     private sealed class Vault(Greeting greeting) : ISecretDriver
     {
-        public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken) =>
+        public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken) =>
             Task.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes($"{greeting.Word} {task.Id}"));
     }
 

@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests;
 
@@ -16,11 +15,11 @@ internal static class TestObjects
         Status = new NodeStatus { State = state },
     };
 
-    public static ApiTask Task(string id, string nodeId, TaskState state = TaskState.Assigned, params string[] secrets)
+    public static ClusterTask Task(string id, string nodeId, TaskState state = TaskState.Assigned, params string[] secrets)
     {
         var container = new ContainerSpec { Image = "nginx" };
         container.Secrets.AddRange(secrets.Select(secret => new SecretReference { SecretId = secret, SecretName = secret }));
-        return new ApiTask
+        return new ClusterTask
         {
             Id = id,
             NodeId = nodeId,
@@ -29,11 +28,11 @@ internal static class TestObjects
             Slot = 1,
             DesiredState = TaskState.Running,
             Spec = new TaskSpec { Container = container },
-            Status = new Api.Objects.TaskStatus { State = state },
+            Status = new ClusterTaskStatus { State = state },
         };
     }
 
-    public static ApiTask WithState(this ApiTask task, TaskState state) => task.WithStatus(new Api.Objects.TaskStatus { State = state });
+    public static ClusterTask WithState(this ClusterTask task, TaskState state) => task.WithStatus(new ClusterTaskStatus { State = state });
 
     public static Secret Secret(string id, int size = 3) => new()
     {

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests;
 
@@ -28,7 +27,7 @@ internal sealed class TestState
         _index++;
         var meta = new Meta
         {
-            Version = new Api.Objects.Version { Index = _index },
+            Version = new ObjectVersion { Index = _index },
             CreatedAt = Timestamp.FromDateTimeOffset(Now),
             UpdatedAt = Timestamp.FromDateTimeOffset(Now),
         };
@@ -75,7 +74,7 @@ internal sealed class TestState
             {
                 case Node node: snapshot.Nodes.Add(node); break;
                 case Service service: snapshot.Services.Add(service); break;
-                case ApiTask task: snapshot.Tasks.Add(task); break;
+                case ClusterTask task: snapshot.Tasks.Add(task); break;
                 case Cluster cluster: snapshot.Clusters.Add(cluster); break;
                 case Secret secret: snapshot.Secrets.Add(secret); break;
                 case Config config: snapshot.Configs.Add(config); break;

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests;
 
@@ -51,13 +50,13 @@ internal sealed class TestTransaction(TestState state) : IStoreTransaction
     public IEnumerable<T> ByNamePrefix<T>(string prefix)
         where T : class, IStoreObject => state.View.ByNamePrefix<T>(prefix);
 
-    public IEnumerable<ApiTask> TasksByService(string serviceId) => state.View.TasksByService(serviceId);
+    public IEnumerable<ClusterTask> TasksByService(string serviceId) => state.View.TasksByService(serviceId);
 
-    public IEnumerable<ApiTask> TasksBySlot(string serviceId, ulong slot) => state.View.TasksBySlot(serviceId, slot);
+    public IEnumerable<ClusterTask> TasksBySlot(string serviceId, ulong slot) => state.View.TasksBySlot(serviceId, slot);
 
-    public IEnumerable<ApiTask> TasksByNode(string nodeId) => state.View.TasksByNode(nodeId);
+    public IEnumerable<ClusterTask> TasksByNode(string nodeId) => state.View.TasksByNode(nodeId);
 
-    public IEnumerable<ApiTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
+    public IEnumerable<ClusterTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
         state.View.TasksByServiceAndNode(serviceId, nodeId);
 
     public IEnumerable<Node> NodesByRole(NodeRole role) => state.View.NodesByRole(role);

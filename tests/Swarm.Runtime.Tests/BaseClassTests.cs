@@ -2,13 +2,12 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Tests;
 
 public sealed class BaseClassTests
 {
-    private static readonly ApiTask Mine = new() { Id = "t1", Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "own" } } };
+    private static readonly ClusterTask Mine = new() { Id = "t1", Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "own" } } };
 
     [Fact]
     public async Task Executor_DescribesItsPlugin_AndTakesTasksOfItsKindOnly()
@@ -18,7 +17,7 @@ public sealed class BaseClassTests
         PluginDescription plugin = Assert.Single((await executor.DescribeAsync(TestContext.Current.CancellationToken)).Engine.Plugins);
         Assert.Equal((RuntimePlugins.PluginType, "own"), (plugin.Type, plugin.Name));
         Assert.IsType<OwnController>(executor.CreateController(Mine, NoTaskDependencies.Instance));
-        var container = new ApiTask { Id = "t2", Spec = new TaskSpec { Container = new ContainerSpec() } };
+        var container = new ClusterTask { Id = "t2", Spec = new TaskSpec { Container = new ContainerSpec() } };
         Assert.False(executor.CanRun(container));
         var rejected = Assert.Throws<SwarmException>(() => executor.CreateController(container, NoTaskDependencies.Instance));
         Assert.Equal((SwarmErrorCode.InvalidArgument, "task t2 needs runtime 'docker', not 'own'"), (rejected.Code, rejected.Message));
@@ -32,7 +31,7 @@ public sealed class BaseClassTests
 
         await controller.PrepareAsync(none);
         await controller.StartAsync(none);
-        await controller.UpdateAsync(new ApiTask { Id = "t1", Slot = 7 }, none);
+        await controller.UpdateAsync(new ClusterTask { Id = "t1", Slot = 7 }, none);
         await controller.ShutdownAsync(none);
         await controller.TerminateAsync(none);
         await controller.RemoveAsync(none);
@@ -106,10 +105,10 @@ public sealed class BaseClassTests
         public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
             Task.CompletedTask;
 
-        protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies) => new OwnController(task);
+        protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) => new OwnController(task);
     }
 
-    private sealed class OwnController(ApiTask task) : TaskControllerBase(task)
+    private sealed class OwnController(ClusterTask task) : TaskControllerBase(task)
     {
         public List<string> Calls { get; } = [];
 

@@ -2,14 +2,14 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Tests;
 
 /// <summary>Creates tasks for tests.</summary>
 internal static class RuntimeTestTasks
 {
-    public static ApiTask InProcess(string work, string id = "t1", params string[] args) => new()
+    public static ClusterTask InProcess(string work, string id = "t1", params string[] args) => new()
     {
         Id = id,
         ServiceId = "s1",
@@ -22,6 +22,6 @@ internal static class RuntimeTestTasks
         },
     };
 
-    public static ApiTask WithPayload(string kind, Any? payload) =>
+    public static ClusterTask WithPayload(string kind, Any? payload) =>
         new() { Id = "t1", Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = kind, Payload = payload } } };
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -60,7 +60,7 @@ public sealed class PlacementCostTests
         Assert.InRange(Measure(20_000), 1, 2 * Measure(500));
     }
 
-    private static ApiTask[] Tasks(string prefix, int count, Action<ApiTask>? with = null) =>
+    private static ClusterTask[] Tasks(string prefix, int count, Action<ClusterTask>? with = null) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending(prefix + i, slot: (ulong)i, with: with))];
 
     // Some calls also enlarge collections. The minimum shows what each call needs.

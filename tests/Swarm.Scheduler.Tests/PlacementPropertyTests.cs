@@ -3,7 +3,6 @@ using CsCheck;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -15,8 +14,8 @@ public sealed class PlacementPropertyTests
         {
             var cluster = new RandomCluster(seed);
             Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
-            Action<ApiTask> oldShape = cluster.Shape();
-            ApiTask[] old = nodeCount == 0 ? [] :
+            Action<ClusterTask> oldShape = cluster.Shape();
+            ClusterTask[] old = nodeCount == 0 ? [] :
                 [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
             if (nodeCount > 0 && cluster.OneIn(2))
             {
@@ -26,19 +25,19 @@ public sealed class PlacementPropertyTests
             }
 
             NodeSet set = Make.Nodes(nodes);
-            foreach (ApiTask task in old)
+            foreach (ClusterTask task in old)
             {
                 set.AddOrUpdateTask(task, Make.Now);
             }
 
             var model = new Model(nodes, old, Make.Now);
             var placer = new TaskPlacer(set);
-            Action<ApiTask>[] shapes = [cluster.Shape(), cluster.Shape()];
+            Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape()];
 
             // Each shape is used twice, because the second use can find remembered data.
-            foreach ((string service, Action<ApiTask> shape) in RandomCluster.Services.Zip([.. shapes, .. shapes]))
+            foreach ((string service, Action<ClusterTask> shape) in RandomCluster.Services.Zip([.. shapes, .. shapes]))
             {
-                List<ApiTask> group = cluster.Group(service, taskCount, shape);
+                List<ClusterTask> group = cluster.Group(service, taskCount, shape);
                 Assert.Equal(model.Place(group), placer.Place(group, Make.Now).Select(Write));
                 Node changed = cluster.Node("n" + cluster.Next(nodeCount + 1));
                 model.Change(changed);
@@ -56,7 +55,7 @@ public sealed class PlacementPropertyTests
         for (int i = 0; i < 400; i++)
         {
             string desired = "node.id==n" + cluster.Next(i % 2 == 0 ? 10 : 60).ToString("D2", null);
-            List<ApiTask> group = cluster.Group($"s{i}", 1, Make.Constrained(desired, "node.role==worker"));
+            List<ClusterTask> group = cluster.Group($"s{i}", 1, Make.Constrained(desired, "node.role==worker"));
             Assert.Equal(model.Place(group), placer.Place(group, Make.Now).Select(Write));
         }
     }
@@ -68,8 +67,8 @@ public sealed class PlacementPropertyTests
             var cluster = new RandomCluster(seed);
             var set = new NodeSet();
             var nodes = new SortedDictionary<string, Node>(StringComparer.Ordinal);
-            var tasks = new SortedDictionary<string, ApiTask>(StringComparer.Ordinal);
-            Action<ApiTask>[] shapes = [cluster.Shape(), cluster.Shape(), cluster.Shape()];
+            var tasks = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
+            Action<ClusterTask>[] shapes = [cluster.Shape(), cluster.Shape(), cluster.Shape()];
             for (int step = 0; step < steps; step++)
             {
                 Step(cluster, set, nodes, tasks, shapes);
@@ -81,7 +80,7 @@ public sealed class PlacementPropertyTests
                 rebuilt.AddOrUpdateNode(node);
             }
 
-            foreach (ApiTask task in tasks.Values.Reverse())
+            foreach (ClusterTask task in tasks.Values.Reverse())
             {
                 rebuilt.AddOrUpdateTask(task, Make.Now);
             }
@@ -96,7 +95,7 @@ public sealed class PlacementPropertyTests
             var cluster = new RandomCluster(seed);
             var queue = new PlacementQueue(new PlacementOptions { RefreshesPerRun = 1 });
             var nodes = new SortedDictionary<string, Node>(StringComparer.Ordinal);
-            var tasks = new SortedDictionary<string, ApiTask>(StringComparer.Ordinal);
+            var tasks = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
             for (int step = 0; step < steps; step++)
             {
                 for (int changes = cluster.Next(3); changes >= 0; changes--)
@@ -122,14 +121,14 @@ public sealed class PlacementPropertyTests
             }
         });
 
-    private static bool IsWaiting(ApiTask task) => task.Status.State == TaskState.Pending;
+    private static bool IsWaiting(ClusterTask task) => task.Status.State == TaskState.Pending;
 
-    private static bool Run(PlacementQueue queue, SortedDictionary<string, ApiTask> tasks)
+    private static bool Run(PlacementQueue queue, SortedDictionary<string, ClusterTask> tasks)
     {
         var model = tasks;
         return queue.Run(Make.Now, decision =>
         {
-            ApiTask written = decision.Apply(new Timestamp());
+            ClusterTask written = decision.Apply(new Timestamp());
             Assert.True(IsWaiting(model[written.Id]));
             tasks[written.Id] = written;
             queue.TaskChanged(written, Make.Now);
@@ -139,7 +138,7 @@ public sealed class PlacementPropertyTests
 
     private static void Change(
         RandomCluster cluster, PlacementQueue queue, SortedDictionary<string, Node> nodes,
-        SortedDictionary<string, ApiTask> tasks, ulong version)
+        SortedDictionary<string, ClusterTask> tasks, ulong version)
     {
         switch (cluster.Next(8))
         {
@@ -156,7 +155,7 @@ public sealed class PlacementPropertyTests
             case 3 or 4:
                 string nodeId = cluster.OneIn(4) ? "n" + cluster.Next(5) : "";
                 string service = cluster.Pick(RandomCluster.Services);
-                foreach (ApiTask task in cluster.Group(service, 1 + cluster.Next(3), cluster.Shape(), version))
+                foreach (ClusterTask task in cluster.Group(service, 1 + cluster.Next(3), cluster.Shape(), version))
                 {
                     task.NodeId = nodeId;
                     tasks[task.Id] = task;
@@ -170,7 +169,7 @@ public sealed class PlacementPropertyTests
                     return;
                 }
 
-                ApiTask changed = tasks[cluster.Pick([.. tasks.Keys])].Clone();
+                ClusterTask changed = tasks[cluster.Pick([.. tasks.Keys])].Clone();
                 if (cluster.OneIn(5))
                 {
                     tasks.Remove(changed.Id);
@@ -190,7 +189,7 @@ public sealed class PlacementPropertyTests
 
     private static void Step(
         RandomCluster cluster, NodeSet set, SortedDictionary<string, Node> nodes,
-        SortedDictionary<string, ApiTask> tasks, Action<ApiTask>[] shapes)
+        SortedDictionary<string, ClusterTask> tasks, Action<ClusterTask>[] shapes)
     {
         switch (cluster.Next(6))
         {
@@ -209,7 +208,7 @@ public sealed class PlacementPropertyTests
                 set.RemoveTask(id);
                 break;
             default:
-                ApiTask task = cluster.Old("n" + cluster.Next(6), cluster.Pick(shapes));
+                ClusterTask task = cluster.Old("n" + cluster.Next(6), cluster.Pick(shapes));
                 task.Id = "t" + cluster.Next(20);
                 task.Status.State = task.Status.State == TaskState.Failed ? TaskState.Shutdown : task.Status.State;
                 tasks[task.Id] = task;

@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -38,7 +37,7 @@ public sealed class PlacementQueueTests
             nodes.AddOrUpdateNode(node);
         }
 
-        ApiTask[] pending = [.. Enumerable.Range(1, tasks).Select(static i => Make.Pending($"t{i}", slot: (ulong)i))];
+        ClusterTask[] pending = [.. Enumerable.Range(1, tasks).Select(static i => Make.Pending($"t{i}", slot: (ulong)i))];
         Array.ForEach(pending, t => _queue.TaskChanged(t, Make.Now));
         var placed = new List<(string, string)>();
         Assert.False(_queue.Run(Make.Now, d =>
@@ -95,7 +94,7 @@ public sealed class PlacementQueueTests
 
         // Another task uses the required resources. It receives the request to stop, and stops later.
         Change(Make.On("a", "other", "db", with: Make.Reserving(1)));
-        ApiTask stopping = Make.On("a", "other", "db", with: Make.Reserving(1));
+        ClusterTask stopping = Make.On("a", "other", "db", with: Make.Reserving(1));
         stopping.DesiredState = TaskState.Shutdown;
         Change(stopping);
         Assert.Empty(Run());
@@ -202,7 +201,7 @@ public sealed class PlacementQueueTests
         _queue.NodeChanged(Make.Node("n", cpus: 2));
         Change(Make.Pending("a", slot: 1, with: Make.Reserving(1)));
         Change(Make.Pending("b", slot: 2, with: Make.Reserving(1)));
-        var written = new List<ApiTask>();
+        var written = new List<ClusterTask>();
         _queue.Run(Make.Now, d =>
         {
             written.Add(d.Apply(new Timestamp()));
@@ -287,14 +286,14 @@ public sealed class PlacementQueueTests
             return PlacementResult.Applied;
         }
 
-        bool LeaveOut(ApiTask task, Exception error)
+        bool LeaveOut(ClusterTask task, Exception error)
         {
             left.Add(task.Id);
             return error is InvalidOperationException;
         }
     }
 
-    private void Change(ApiTask task) => _queue.TaskChanged(task, Make.Now);
+    private void Change(ClusterTask task) => _queue.TaskChanged(task, Make.Now);
 
     private IEnumerable<string> Run(int budget = int.MaxValue)
     {
@@ -321,7 +320,7 @@ public sealed class PlacementQueueTests
 
         public IReadOnlyList<QueueingHint> QueueingHints => [];
 
-        public Action<ApiTask> OnTask { get; init; } = static _ => { };
+        public Action<ClusterTask> OnTask { get; init; } = static _ => { };
 
         public string? Filter(PlacementContext context, NodeInfo node)
         {

@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -98,7 +97,7 @@ public sealed class TaskPlacerTests
     {
         NodeSet nodes = Make.Nodes(Make.Node("a", with: n => n.Description.Resources.Generic.AddRange(
             [Make.Named("gpu", "u1"), Make.Named("gpu", "u2"), Make.Named("gpu", "u3"), Make.Discrete("ssd", 5)])));
-        ApiTask[] tasks = [.. Enumerable.Range(1, 2).Select(i =>
+        ClusterTask[] tasks = [.. Enumerable.Range(1, 2).Select(i =>
             Make.Pending("t" + i, slot: (ulong)i, with: Make.Reserving(0, 0, ("gpu", 2), ("ssd", 1))))];
 
         IReadOnlyList<PlacementDecision> decisions = new TaskPlacer(nodes).Place(tasks, Make.Now);
@@ -115,7 +114,7 @@ public sealed class TaskPlacerTests
             Make.Node("a", cpus: 1), Make.Node("b", with: n => n.Role = NodeRole.Manager),
             Make.Node("c", with: n => n.Role = NodeRole.Manager),
             Make.Node("d", with: n => n.Spec.Availability = NodeSpec.Types.Availability.Pause));
-        ApiTask task = Make.Pending("t", with: t =>
+        ClusterTask task = Make.Pending("t", with: t =>
         {
             Make.Reserving(2)(t);
             Make.Constrained("node.role==worker")(t);
@@ -147,7 +146,7 @@ public sealed class TaskPlacerTests
         NodeSet nodes = Make.Nodes(Make.Node("a"), Make.Node("b"));
         var verdicts = new Queue<PlacementResult>([PlacementResult.Dropped, PlacementResult.Applied, PlacementResult.Stop]);
         var seen = new List<string>();
-        ApiTask[] tasks = [.. Enumerable.Range(1, 4).Select(i => Make.Pending("t" + i, slot: (ulong)i))];
+        ClusterTask[] tasks = [.. Enumerable.Range(1, 4).Select(i => Make.Pending("t" + i, slot: (ulong)i))];
 
         Assert.Null(new TaskPlacer(nodes).Place(tasks, Make.Now, d =>
         {
@@ -185,7 +184,7 @@ public sealed class TaskPlacerTests
     {
         NodeSet nodes = Make.Nodes(
             Make.Node("a"), Make.Node("b", with: n => n.Status.State = NodeStatus.Types.State.Down), Make.Node("c", cpus: 0));
-        ApiTask task = Make.On(node, "t", state: TaskState.Pending, with: Make.Reserving(1));
+        ClusterTask task = Make.On(node, "t", state: TaskState.Pending, with: Make.Reserving(1));
 
         PlacementDecision decision = new TaskPlacer(nodes).Check(task);
 
@@ -196,11 +195,11 @@ public sealed class TaskPlacerTests
     [Fact]
     public void Apply_Placement_AssignsACopy()
     {
-        ApiTask task = Make.Pending("t", with: t => t.Status.Err = "no suitable node");
+        ClusterTask task = Make.Pending("t", with: t => t.Status.Err = "no suitable node");
         byte[] before = Google.Protobuf.MessageExtensions.ToByteArray(task);
         PlacementDecision decision = new TaskPlacer(Make.Nodes(Make.Node("a"))).Place([task], Make.Now)[0];
 
-        ApiTask placed = decision.Apply(new Timestamp { Seconds = 5 });
+        ClusterTask placed = decision.Apply(new Timestamp { Seconds = 5 });
 
         Assert.Equal(("a", TaskState.Assigned, "", "scheduler assigned task to node", 5L),
             (placed.NodeId, placed.Status.State, placed.Status.Err, placed.Status.Message, placed.Status.Timestamp.Seconds));
@@ -208,7 +207,7 @@ public sealed class TaskPlacerTests
         Assert.Equal(before, Google.Protobuf.MessageExtensions.ToByteArray(task));
     }
 
-    private static ApiTask Failed(string node, string id) => Make.On(node, id, state: TaskState.Failed);
+    private static ClusterTask Failed(string node, string id) => Make.On(node, id, state: TaskState.Failed);
 
     private static Node Zoned(string id, string zone, long cpus = 8) =>
         Make.Node(id, cpus, with: n => n.Spec.Annotations.Labels.Add("zone", zone));
@@ -219,13 +218,13 @@ public sealed class TaskPlacerTests
         n.Description.Engine.Labels.Add("rack", rack);
     });
 
-    private static Action<ApiTask> Preferring(params string[] labels) => task => task.Spec.Placement.Preferences.AddRange(
+    private static Action<ClusterTask> Preferring(params string[] labels) => task => task.Spec.Placement.Preferences.AddRange(
         labels.Select(l => new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = l } }));
 
     private static IEnumerable<string> Placed(
-        NodeSet nodes, int count, string prefix = "t", ulong version = 1, DateTimeOffset? now = null, Action<ApiTask>? with = null)
+        NodeSet nodes, int count, string prefix = "t", ulong version = 1, DateTimeOffset? now = null, Action<ClusterTask>? with = null)
     {
-        ApiTask[] tasks = [.. Enumerable.Range(1, count).Select(i =>
+        ClusterTask[] tasks = [.. Enumerable.Range(1, count).Select(i =>
             Make.Pending(prefix + i, slot: (ulong)i, version: version, with: with))];
         return new TaskPlacer(nodes).Place(tasks, now ?? Make.Now).Where(d => d.Failure is null).Select(d => d.NodeId);
     }

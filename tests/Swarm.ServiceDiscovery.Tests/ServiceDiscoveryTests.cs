@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.ServiceDiscovery;
@@ -11,6 +13,7 @@ namespace Swarm.ServiceDiscovery.Tests;
 public sealed class ServiceDiscoveryTests : IAsyncDisposable
 {
     private readonly FixedEndpoints _cluster = new();
+    private readonly List<string> _calls = [];
     private readonly ServiceProvider _services;
 
     public ServiceDiscoveryTests()
@@ -23,6 +26,7 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
             .AddSingleton<ISwarmEndpoints>(_cluster)
             .AddServiceDiscovery()
             .AddSwarmEndpoints()
+            .ConfigureHttpClientDefaults(http => http.AddServiceDiscovery().ConfigurePrimaryHttpMessageHandler(() => new Tasks(_calls)))
             .BuildServiceProvider();
     }
 
@@ -88,6 +92,36 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
         Assert.Equal(["http://192.0.2.99:1/"], await ResolveAsync("http://configured"));
     }
 
+    [Theory]
+    [InlineData("http://web/order")]
+    [InlineData("http://_admin.web/order")]
+    public async Task Send_TasksRefuseTheConnection_GoesToTheNextTask(string uri)
+    {
+        _cluster.Set(new SwarmEndpoint("t1", "refuses", 1), new SwarmEndpoint("t2", "refuses", 2), new SwarmEndpoint("t3", "responds", 3));
+
+        for (int call = 0; call < 3; call++)
+        {
+            using HttpResponseMessage response = await PostAsync(uri);
+        }
+
+        Assert.Equal(3, _calls.Count(static host => host == "responds"));
+    }
+
+    [Theory]
+    [InlineData("http://web", "resets", 2, 1)]
+    [InlineData("http://web", "redirects", 2, 1)]
+    [InlineData("http://web", "refuses", 1, 1)]
+    [InlineData("http://web", "refuses", 2, 16)]
+    [InlineData("http://refuses.example", "refuses", 2, 1)]
+    public async Task Send_NoTaskResponds_RepeatsOnlyWhatWasNotSent(string uri, string host, int tasks, int attempts)
+    {
+        _cluster.Set([.. Enumerable.Range(1, tasks).Select(port => new SwarmEndpoint($"t{port}", host, port))]);
+
+        await Assert.ThrowsAsync<HttpRequestException>(() => PostAsync(uri));
+
+        Assert.Equal(attempts, _calls.Count);
+    }
+
     [Fact]
     public void AddSwarmEndpoints_WithoutAConnection_SaysWhatToDo()
     {
@@ -104,5 +138,25 @@ public sealed class ServiceDiscoveryTests : IAsyncDisposable
         ServiceEndpointSource found = await _services.GetRequiredService<ServiceEndpointResolver>()
             .GetEndpointsAsync(uri, TestContext.Current.CancellationToken);
         return [.. found.Endpoints.Select(static e => e.ToString()!)];
+    }
+
+    private Task<HttpResponseMessage> PostAsync(string uri) =>
+        _services.GetRequiredService<HttpClient>().PostAsync(new Uri(uri), null, TestContext.Current.CancellationToken);
+
+    // The name of the host says what it does.
+    private sealed class Tasks(List<string> calls) : HttpMessageHandler
+    {
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            string host = request.RequestUri!.Host;
+            calls.Add(host);
+            request.Method = host == "redirects" ? HttpMethod.Get : request.Method;
+            return host switch
+            {
+                "responds" => Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK)),
+                "resets" => throw new HttpRequestException(HttpRequestError.Unknown, host, new SocketException((int)SocketError.ConnectionReset)),
+                _ => throw new HttpRequestException(HttpRequestError.ConnectionError, host, new SocketException((int)SocketError.ConnectionRefused)),
+            };
+        }
     }
 }

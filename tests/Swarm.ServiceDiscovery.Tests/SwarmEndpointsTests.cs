@@ -3,7 +3,6 @@ using Microsoft.Extensions.Primitives;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.ServiceDiscovery.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.ServiceDiscovery.Tests;
 
@@ -30,7 +29,7 @@ public sealed class SwarmEndpointsTests
         Assert.Equal(["t1 192.0.2.1:8001", "t2 192.0.2.1:8002"], Texts(found));
 
         changed = WhenChanged(found.ChangeToken);
-        await manager.WriteAsync(static tx => tx.Update(tx.Get<ApiTask>("t1")!.WithDesiredState(TaskState.Shutdown)));
+        await manager.WriteAsync(static tx => tx.Update(tx.Get<ClusterTask>("t1")!.WithDesiredState(TaskState.Shutdown)));
         await changed;
         Assert.Equal(["t2 192.0.2.1:8002"], Texts(await endpoints.FindAsync(Web, Cancellation)));
     }

@@ -5,18 +5,17 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tables;
 using Swarm.Store.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests;
 
 public sealed class StoreReaderTests
 {
-    private static readonly Gen<ApiTask> Tasks = Gen.Select(
+    private static readonly Gen<ClusterTask> Tasks = Gen.Select(
         Gen.Int[0, 60], Gen.Int[0, 4], Gen.Int[0, 3], Gen.Int[0, 4],
         Gen.Bool.Select(b => b ? TaskState.Running : TaskState.Shutdown), Gen.Int[0, 63],
         (id, service, slot, node, desired, references) =>
         {
-            ApiTask task = Make.Task($"t{id:00}", $"s{service}", (ulong)slot, node == 0 ? "" : $"n{node}", desired);
+            ClusterTask task = Make.Task($"t{id:00}", $"s{service}", (ulong)slot, node == 0 ? "" : $"n{node}", desired);
             task.Spec = Spec(references);
             if ((references & 32) != 0)
             {
@@ -30,11 +29,11 @@ public sealed class StoreReaderTests
     public void TaskIndexes_AfterAnyHistory_EqualASearchThroughAll() => Gen.Select(Tasks, Gen.Bool).Array[0, 200].Sample(
         history =>
         {
-            var model = new SortedDictionary<string, ApiTask>(StringComparer.Ordinal);
+            var model = new SortedDictionary<string, ClusterTask>(StringComparer.Ordinal);
             var editor = new RootEditor(StoreRoot.Empty);
-            foreach ((ApiTask task, bool put) in history)
+            foreach ((ClusterTask task, bool put) in history)
             {
-                model.TryGetValue(task.Id, out ApiTask? old);
+                model.TryGetValue(task.Id, out ClusterTask? old);
                 if (put)
                 {
                     editor.Put(old, task);
@@ -48,7 +47,7 @@ public sealed class StoreReaderTests
             }
 
             var view = new StoreView(1, editor.Freeze());
-            Assert.Equal(model.Values, view.All<ApiTask>());
+            Assert.Equal(model.Values, view.All<ClusterTask>());
             for (int i = 0; i < 5; i++)
             {
                 string s = $"s{i}";
@@ -59,9 +58,9 @@ public sealed class StoreReaderTests
                 Check(t => t.ServiceId == "s1" && t.Slot == (ulong)i, view.TasksBySlot("s1", (ulong)i));
             }
 
-            Check(t => t.Id.StartsWith("t1", StringComparison.Ordinal), view.ByIdPrefix<ApiTask>("t1"));
+            Check(t => t.Id.StartsWith("t1", StringComparison.Ordinal), view.ByIdPrefix<ClusterTask>("t1"));
 
-            void Check(Func<ApiTask, bool> desired, IEnumerable<ApiTask> found) =>
+            void Check(Func<ClusterTask, bool> desired, IEnumerable<ClusterTask> found) =>
                 Assert.Equal(model.Values.Where(desired), found.OrderBy(t => t.Id, StringComparer.Ordinal));
         },
         iter: 150);
@@ -70,7 +69,7 @@ public sealed class StoreReaderTests
     public void ByIdPrefix_RepeatedInOneState_FindsTheObjectsOfThisState()
     {
         var editor = new RootEditor(StoreRoot.Empty);
-        ApiTask removed = Make.Task("ab", "s");
+        ClusterTask removed = Make.Task("ab", "s");
         editor.Put(null, removed);
         editor.Put(null, Make.Task("b2", "s"));
         editor.Put(null, Make.Task("a1", "s"));
@@ -93,7 +92,7 @@ public sealed class StoreReaderTests
         Assert.Equal(["a1", "a2"], Find(after, "a"));
         Assert.Equal(["a1", "ab"], Find(before, "a"));
 
-        static IEnumerable<string> Find(StoreView view, string prefix) => view.ByIdPrefix<ApiTask>(prefix).Select(static t => t.Id);
+        static IEnumerable<string> Find(StoreView view, string prefix) => view.ByIdPrefix<ClusterTask>(prefix).Select(static t => t.Id);
     }
 
     [Fact]
@@ -127,8 +126,8 @@ public sealed class StoreReaderTests
         Assert.Empty(after.NodesByRole(NodeRole.Worker));
         Assert.Equal([named], after.NodesByRole(NodeRole.Manager));
         Assert.Equal([named], after.NodesByMembership(NodeSpec.Types.Membership.Pending));
-        Assert.Throws<NotSupportedException>(() => after.GetByName<ApiTask>("web.1"));
-        Assert.Throws<NotSupportedException>(() => after.ByNamePrefix<ApiTask>("web"));
+        Assert.Throws<NotSupportedException>(() => after.GetByName<ClusterTask>("web.1"));
+        Assert.Throws<NotSupportedException>(() => after.ByNamePrefix<ClusterTask>("web"));
         Assert.Same(named, after.GetByName<Node>("host-1"));
         Assert.Null(before.GetByName<Node>("host-1"));
     }
@@ -161,7 +160,7 @@ public sealed class StoreReaderTests
         Assert.Equal(SwarmErrorCode.InvalidArgument, Assert.Throws<SwarmException>(() => StoreView.FromSnapshot(1, snapshot)).Code);
     }
 
-    private static bool Refers(ApiTask task, ResourceType type) => task.Spec.ResourceReferences.Any(r => r.ResourceType == type);
+    private static bool Refers(ClusterTask task, ResourceType type) => task.Spec.ResourceReferences.Any(r => r.ResourceType == type);
 
     // Each bit of the number selects one reference.
     private static TaskSpec Spec(int references)

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests;
 
@@ -38,7 +37,7 @@ public sealed class StoreRulesTests
         Do(tx => tx.Create(Make.Named(kind, "a", "n")));
         Do(tx => tx.Create(Make.Named(kind, "b", "n")));
 
-        Assert.Equal(2, _world.Writer.Committed.Count<Node>() + _world.Writer.Committed.Count<ApiTask>());
+        Assert.Equal(2, _world.Writer.Committed.Count<Node>() + _world.Writer.Committed.Count<ClusterTask>());
     }
 
     [Fact]

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -23,10 +22,10 @@ public sealed class ClockLeapTests
         await using TestCluster cluster = await TestCluster.StartAsync(options);
         await cluster.Client.Services.CreateAsync(TestWorkload.Service("web", 6));
         await cluster.ConvergeAsync();
-        ApiTask[] before = [.. cluster.State.All<ApiTask>()];
+        ClusterTask[] before = [.. cluster.State.All<ClusterTask>()];
         Assert.True(cluster.Workload.Fail(before[0].Id));
         await cluster.WaitUntilAsync(
-            "the manager knows the failure", s => s.Get<ApiTask>(before[0].Id)!.Status.State == TaskState.Failed, TimeSpan.FromSeconds(2));
+            "the manager knows the failure", s => s.Get<ClusterTask>(before[0].Id)!.Status.State == TaskState.Failed, TimeSpan.FromSeconds(2));
 
         _machine.Leap(TimeSpan.FromHours(hours));
 
@@ -39,7 +38,7 @@ public sealed class ClockLeapTests
         }
 
         Assert.Equal(7, cluster.Workload.Started);
-        Assert.All(before[1..], t => Assert.Equal(TaskState.Running, cluster.State.Get<ApiTask>(t.Id)!.Status.State));
+        Assert.All(before[1..], t => Assert.Equal(TaskState.Running, cluster.State.Get<ClusterTask>(t.Id)!.Status.State));
     }
 
     // A machine whose clock can jump. Its timers and timestamps do not jump.

@@ -2,7 +2,6 @@
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -118,7 +117,7 @@ public sealed class FakeTimeClusterTests
         await cluster.ConvergeAsync();
         TestClusterNode leaving = cluster.Nodes[1];
         string id = leaving.Id;
-        string[] before = [.. cluster.State.All<ApiTask>().Where(t => t.NodeId == id).Select(t => t.Id)];
+        string[] before = [.. cluster.State.All<ClusterTask>().Where(t => t.NodeId == id).Select(t => t.Id)];
         Assert.Equal(2, before.Length);
         var states = new List<string>();
         using Store.FeedReader feed = cluster.Writer.Feed.Subscribe(capacity: 10_000);
@@ -137,7 +136,7 @@ public sealed class FakeTimeClusterTests
         {
             Assert.False(item.IsReset);
             states.AddRange(item.Changes.Select(c => c.New).OfType<Node>().Where(n => n.Id == id).Select(n => $"{n.Status.State} {n.Status.Message}"));
-            Assert.DoesNotContain(item.Changes.Select(c => c.New).OfType<ApiTask>(), t => t.NodeId == id && !before.Contains(t.Id));
+            Assert.DoesNotContain(item.Changes.Select(c => c.New).OfType<ClusterTask>(), t => t.NodeId == id && !before.Contains(t.Id));
         }
 
         Assert.Equal(["Disconnected the host is stopping", "Down the host is stopping"], states);
@@ -145,11 +144,11 @@ public sealed class FakeTimeClusterTests
         await cluster.StartAsync(leaving);
         await WaitUntilAsync(cluster, TimeSpan.FromSeconds(30), s => s.Get<Node>(id)!.Status is { State: NodeStatus.Types.State.Ready, Message: "" });
         await cluster.Client.Services.CreateAsync(TestWorkload.Service("more", 6));
-        await WaitUntilAsync(cluster, TimeSpan.FromMinutes(1), s => s.All<ApiTask>().Any(t => t.NodeId == id && t.Status.State == TaskState.Running));
+        await WaitUntilAsync(cluster, TimeSpan.FromMinutes(1), s => s.All<ClusterTask>().Any(t => t.NodeId == id && t.Status.State == TaskState.Running));
     }
 
-    private static ApiTask[] Elsewhere(Store.StoreView state, string not) =>
-        [.. state.All<ApiTask>().Where(t => t.NodeId != not && t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
+    private static ClusterTask[] Elsewhere(Store.StoreView state, string not) =>
+        [.. state.All<ClusterTask>().Where(t => t.NodeId != not && t.DesiredState == TaskState.Running && t.Status.State == TaskState.Running)];
 
     private async Task<TimeSpan> WaitUntilAsync(TestCluster cluster, TimeSpan limit, Func<Store.StoreView, bool> condition)
     {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Security.Cryptography;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -61,7 +61,7 @@ internal sealed class ImageExecutor() : ExecutorBase(RuntimePlugins.Docker), INo
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies) =>
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
         throw new SwarmException(SwarmErrorCode.Unimplemented, "this executor runs no tasks");
 
     private static NodeImage Create(string name) => new() { Id = "sha256:1", Names = { name }, Size = 1024 };

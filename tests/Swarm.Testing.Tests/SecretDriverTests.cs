@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -39,7 +38,7 @@ public sealed class SecretDriverTests
         await CreateAsync(cluster);
         await cluster.WaitUntilAsync(
             "a task shows the reason",
-            static s => s.All<ApiTask>().Any(static t => t.Status.Err.Contains("the vault is locked", StringComparison.Ordinal)));
+            static s => s.All<ClusterTask>().Any(static t => t.Status.Err.Contains("the vault is locked", StringComparison.Ordinal)));
         Assert.Empty(_read);
 
         _vault.Error = "";
@@ -53,12 +52,12 @@ public sealed class SecretDriverTests
         await cluster.Client.Secrets.CreateAsync(
             new SecretSpec { Annotations = new Annotations { Name = "password" }, Driver = new Driver { Name = "vault" } });
         await cluster.Client.Services.CreateAsync(
-            Specs.Service.Replicated("reader", 4).Work(static work => work.Name("reader").Secret("password")));
+            Specs.ServiceBuilder.Replicated("reader", 4).Work(static work => work.Name("reader").Secret("password")));
     }
 
     private void AssertData(TestCluster cluster, int tasks)
     {
-        ApiTask[] running = [.. cluster.State.All<ApiTask>().Where(static t => t.DesiredState == TaskState.Running)];
+        ClusterTask[] running = [.. cluster.State.All<ClusterTask>().Where(static t => t.DesiredState == TaskState.Running)];
         Assert.Equal(tasks, running.Length);
         Assert.All(running, t => Assert.Equal("for " + t.Id, _read[t.Id]));
     }
@@ -86,7 +85,7 @@ public sealed class SecretDriverTests
 
     private sealed class VaultDriver(Vault vault) : ISecretDriver
     {
-        public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken) =>
+        public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken) =>
             vault.Error.Length > 0
                 ? throw new InvalidOperationException(vault.Error)
                 : Task.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes("for " + task.Id));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -28,7 +27,7 @@ public sealed class TestClusterTests
         RunningTask victim = cluster.Workload.Running[0];
 
         Assert.True(cluster.Workload.Fail(victim.TaskId));
-        await cluster.WaitUntilAsync("the manager knows the failure", s => s.Get<ApiTask>(victim.TaskId)?.Status.State == TaskState.Failed);
+        await cluster.WaitUntilAsync("the manager knows the failure", s => s.Get<ClusterTask>(victim.TaskId)?.Status.State == TaskState.Failed);
         await cluster.ConvergeAsync();
 
         RunningTask replacement = Assert.Single(cluster.Workload.Running, t => t.Slot == victim.Slot);

@@ -2,6 +2,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using Swarm.Api.Objects;
 using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
@@ -72,7 +73,7 @@ internal sealed class Starts(PrivateEngine engine, EngineHttp http, Node node)
         await executor.DescribeAsync();
         var watch = Stopwatch.StartNew();
         await using ITaskController task = executor.CreateController(
-            new Swarm.Api.Objects.Task
+            new ClusterTask
             {
                 Id = Name(), NodeId = "alone", Slot = 1, ServiceAnnotations = new Swarm.Api.Annotations { Name = "alone" },
                 Spec = new Swarm.Api.TaskSpec { Container = new Swarm.Api.ContainerSpec { Image = PrivateEngine.Image } },

@@ -54,8 +54,8 @@ internal sealed class LoadHost : IAsyncDisposable
         int running = 0;
         Task allRun = WatchAsync((_, changes) =>
         {
-            running += changes.Count(c => c.New is Swarm.Api.Objects.Task { Status.State: TaskState.Running }
-                && c.Old is not Swarm.Api.Objects.Task { Status.State: TaskState.Running });
+            running += changes.Count(c => c.New is ClusterTask { Status.State: TaskState.Running }
+                && c.Old is not ClusterTask { Status.State: TaskState.Running });
             return running == tasks;
         });
         Service service = await _node.Client.Services.CreateAsync(new ServiceSpec

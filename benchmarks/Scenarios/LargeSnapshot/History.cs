@@ -45,7 +45,7 @@ internal static class History
     {
         using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
         byte[] buffer = new byte[64 * 1024];
-        foreach (Swarm.Api.Objects.Task task in state.All<Swarm.Api.Objects.Task>())
+        foreach (ClusterTask task in state.All<ClusterTask>())
         {
             Span<byte> bytes = buffer.AsSpan(0, task.CalculateSize());
             task.WriteTo(bytes);
@@ -73,7 +73,7 @@ internal static class History
                     },
                     Replicated = new ReplicatedService { Replicas = Slots },
                 },
-                SpecVersion = new Swarm.Api.Objects.Version { Index = 1 },
+                SpecVersion = new ObjectVersion { Index = 1 },
             };
             tx.Create(service);
             var network = new Network { Id = tx.Ids.NewId(), Spec = new NetworkSpec { Annotations = new Annotations { Name = $"large-{first}" } } };
@@ -93,7 +93,7 @@ internal static class History
         }
     }
 
-    private static Swarm.Api.Objects.Task Create(Service service, Network network, string id, long number) => new()
+    private static ClusterTask Create(Service service, Network network, string id, long number) => new()
     {
         Id = id,
         ServiceId = service.Id,
@@ -103,7 +103,7 @@ internal static class History
         SpecVersion = service.SpecVersion,
         ServiceAnnotations = service.Spec.Annotations,
         DesiredState = TaskState.Shutdown,
-        Status = new Swarm.Api.Objects.TaskStatus
+        Status = new ClusterTaskStatus
         {
             State = TaskState.Complete,
             Timestamp = new Timestamp { Seconds = 1_700_000_000 + number },

@@ -65,7 +65,7 @@ internal static class SnapshotScenario
             double ratio = (double)peak / steady;
             Console.WriteLine($"Memory  : peak {peak >> 20:N0} MiB, afterwards {steady >> 20:N0} MiB, ratio {ratio:N2} (at most {MaxPeak:N1})");
             bool same = History.GetDigest(read) == await File.ReadAllTextAsync(expected);
-            Console.WriteLine($"State   : {read.All<Swarm.Api.Objects.Task>().Count():N0} tasks, {(same ? "the same as before" : "DIFFERENT")}");
+            Console.WriteLine($"State   : {read.All<ClusterTask>().Count():N0} tasks, {(same ? "the same as before" : "DIFFERENT")}");
             return same && ratio <= MaxPeak ? 0 : 1;
         }
 

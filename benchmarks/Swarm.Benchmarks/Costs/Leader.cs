@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Benchmarks.Costs;
 
@@ -82,7 +81,7 @@ internal sealed class Leader : IDisposable
         Run(tx => tx.Create(new Service
         {
             Id = ServiceId,
-            SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
+            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
             Spec = new ServiceSpec
             {
                 Annotations = new Annotations { Name = "web" },
@@ -107,7 +106,7 @@ internal sealed class Leader : IDisposable
             ServiceSpec spec = service.Spec.WithTask(task.WithContainer(task.Container.WithImage("web:2")));
             tx.Update(service
                 .WithSpec(_agents is null ? spec.WithUpdate(new UpdateConfig()) : spec)
-                .WithSpecVersion(new Api.Objects.Version { Index = tx.EntryIndex }));
+                .WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex }));
         });
         RunAgents();
         TaskState goal = _agents is null ? TaskState.Assigned : TaskState.Running;
@@ -121,7 +120,7 @@ internal sealed class Leader : IDisposable
         Require(tasks, static t => t.DesiredState == TaskState.Remove, "are marked for removal");
     }
 
-    private void Require(int tasks, Func<ApiTask, bool> isDone, string what)
+    private void Require(int tasks, Func<ClusterTask, bool> isDone, string what)
     {
         int done = State.TasksByService(ServiceId).Count(isDone);
         if (done != tasks)

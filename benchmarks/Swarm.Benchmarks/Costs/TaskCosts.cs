@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Benchmarks.Costs;
 
@@ -52,7 +51,7 @@ internal static class TaskCosts
         leader.RunAgents();
         leader.RemoveService(tasks);
         Cost cost = Cost.Of(leader.RunAgents);
-        return leader.State.Count<ApiTask>() == 0 ? cost : throw new InvalidOperationException("Some tasks were not deleted.");
+        return leader.State.Count<ClusterTask>() == 0 ? cost : throw new InvalidOperationException("Some tasks were not deleted.");
     }
 
     /// <summary>Writes one object again and again, each time in its own command.</summary>
@@ -81,7 +80,7 @@ internal static class TaskCosts
                 state = state.Apply(++index, EntryReader.Read(entry), out _);
             }
         });
-        return state.Count<ApiTask>() == tasks ? cost : throw new InvalidOperationException("The follower has another state.");
+        return state.Count<ClusterTask>() == tasks ? cost : throw new InvalidOperationException("The follower has another state.");
     }
 
     /// <summary>Gets the number of bytes that a new task adds to the log.</summary>

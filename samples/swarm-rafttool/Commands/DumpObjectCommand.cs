@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
@@ -16,7 +15,7 @@ internal static class DumpObjectCommand
     {
         ["node"] = static s => s.All<Node>(),
         ["service"] = static s => s.All<Service>(),
-        ["task"] = static s => s.All<ApiTask>(),
+        ["task"] = static s => s.All<ClusterTask>(),
         ["network"] = static s => s.All<Network>(),
         ["cluster"] = static s => s.All<Cluster>(),
         ["secret"] = static s => s.All<Secret>(),

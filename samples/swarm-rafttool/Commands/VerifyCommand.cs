@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Raft;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.RaftTool.Commands;
 
@@ -65,7 +64,7 @@ internal static class VerifyCommand
             }
         });
         output.WriteLine(
-            $"Objects   : {store.All<Node>().Count()} nodes, {store.All<Service>().Count()} services, {store.All<ApiTask>().Count()} tasks, "
+            $"Objects   : {store.All<Node>().Count()} nodes, {store.All<Service>().Count()} services, {store.All<ClusterTask>().Count()} tasks, "
             + $"{store.All<Network>().Count()} networks, {store.All<Secret>().Count()} secrets, {store.All<Config>().Count()} configs");
         foreach (string line in notes)
         {

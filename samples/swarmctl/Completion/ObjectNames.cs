@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -40,7 +40,7 @@ internal static class ObjectNames
             _ => [],
         };
 
-    private static IEnumerable<CompletionWord> OfTasks(IEnumerable<ApiTask> tasks) =>
+    private static IEnumerable<CompletionWord> OfTasks(IEnumerable<ClusterTask> tasks) =>
         tasks.Select(static t => new CompletionWord(t.Id, TaskNaming.Name(t)));
 
     private static IEnumerable<CompletionWord> Of(IEnumerable<IStoreObject> objects) =>

@@ -3,9 +3,9 @@ using System.CommandLine;
 using System.Runtime.InteropServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -32,7 +32,7 @@ internal static class ExecCommand
             StandardStreams streams = cli.OpenStreams();
             bool hasTerminal = run.Get(tty);
             Cli.Require(!hasTerminal || streams.HasTerminal, "the standard input is not a terminal. Leave out --tty (-t)");
-            ApiTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
+            ClusterTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
             var options = new ExecOptions
             {
                 Terminal = hasTerminal ? GetTerminalSize() : null,

@@ -2,8 +2,8 @@
 using System.CommandLine;
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -72,7 +72,7 @@ internal static class LogsCommand
     private static async Task PrintAsync(Invocation run, LogSelector selector, LogFlags flags)
     {
         Names names = await run.ReadNamesAsync();
-        Dictionary<string, ApiTask> tasks = await ReadTasksAsync(run, selector);
+        Dictionary<string, ClusterTask> tasks = await ReadTasksAsync(run, selector);
         var lookedUp = new HashSet<string>(StringComparer.Ordinal);
         await foreach (LogMessage message in run.Client.Logs.ReadSortedAsync(selector, flags.GetOptions(run), run.Cancellation))
         {
@@ -91,7 +91,7 @@ internal static class LogsCommand
                 tasks = await ReadTasksAsync(run, selector);
             }
 
-            string slot = tasks.TryGetValue(id, out ApiTask? task) && names.HasSlotNumber(task)
+            string slot = tasks.TryGetValue(id, out ClusterTask? task) && names.HasSlotNumber(task)
                 ? "." + task.Slot.ToString(CultureInfo.InvariantCulture)
                 : "";
             TextWriter writer = message.Stream == LogStream.Stderr ? run.Cli.Error : run.Output;
@@ -102,7 +102,7 @@ internal static class LogsCommand
     }
 
     // A task must match all filters of a list, but only one filter of a log selector.
-    private static async Task<Dictionary<string, ApiTask>> ReadTasksAsync(Invocation run, LogSelector selector)
+    private static async Task<Dictionary<string, ClusterTask>> ReadTasksAsync(Invocation run, LogSelector selector)
     {
         ListTasksRequest.Types.Filters[] filters =
         [
@@ -110,10 +110,10 @@ internal static class LogsCommand
             new() { NodeIds = { selector.NodeIds } },
             new() { IdPrefixes = { selector.TaskIds } },
         ];
-        var tasks = new Dictionary<string, ApiTask>(StringComparer.Ordinal);
+        var tasks = new Dictionary<string, ClusterTask>(StringComparer.Ordinal);
         foreach (ListTasksRequest.Types.Filters filter in filters.Where(static f => f.CalculateSize() > 0))
         {
-            foreach (ApiTask task in await run.Client.Tasks.ListAsync(filter, run.Cancellation))
+            foreach (ClusterTask task in await run.Client.Tasks.ListAsync(filter, run.Cancellation))
             {
                 tasks[task.Id] = task;
             }

@@ -5,7 +5,6 @@ using System.Net.Sockets;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -25,14 +24,14 @@ internal sealed record NetworkUsers(
     {
         IReadOnlyList<Service> services = await run.Client.Services.ListAsync(cancellationToken: run.Cancellation);
         Service[] users = [.. services.Where(s => Uses(s, network)).OrderBy(static s => s.Spec?.Annotations?.Name, StringComparer.Ordinal)];
-        IReadOnlyList<ApiTask> tasks = users.Length == 0
+        IReadOnlyList<ClusterTask> tasks = users.Length == 0
             ? []
             : await run.Client.Tasks.ListAsync(new() { ServiceIds = { users.Select(static s => s.Id) } }, run.Cancellation);
-        IReadOnlyList<ApiTask> containers = await run.Client.Tasks.ListAsync(new() { Runtimes = { "attachment" } }, run.Cancellation);
+        IReadOnlyList<ClusterTask> containers = await run.Client.Tasks.ListAsync(new() { Runtimes = { "attachment" } }, run.Cancellation);
         IReadOnlyList<Node> nodes = await run.Client.Nodes.ListAsync(cancellationToken: run.Cancellation);
         Names names = await run.ReadNamesAsync();
-        ApiTask[] connected = [.. tasks.Where(t => IsConnected(t, network))];
-        ApiTask[] attached = [.. containers.Where(t => IsConnected(t, network))];
+        ClusterTask[] connected = [.. tasks.Where(t => IsConnected(t, network))];
+        ClusterTask[] attached = [.. containers.Where(t => IsConnected(t, network))];
         IEnumerable<string> addresses = (network.Ipam?.Configs ?? []).Select(static c => c.Gateway)
             .Concat(users.SelectMany(s => s.Endpoint?.VirtualIps ?? []).Where(v => v.NetworkId == network.Id).Select(static v => v.Addr))
             .Concat(nodes.SelectMany(static n => n.Attachments)
@@ -61,12 +60,12 @@ internal sealed record NetworkUsers(
             : string.Create(CultureInfo.InvariantCulture, $"{used} addresses");
     }
 
-    private static string GetContainer(ApiTask task) => AttachedContainer.GetShortId(task) is { Length: > 0 } id ? id : "unknown id";
+    private static string GetContainer(ClusterTask task) => AttachedContainer.GetShortId(task) is { Length: > 0 } id ? id : "unknown id";
 
     private static bool Uses(Service service, Network network) => network.IsIngress()
         ? service.Spec?.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress) == true
         : service.Spec?.Task?.Networks.Any(n => n.Target == network.Id) == true;
 
-    private static bool IsConnected(ApiTask task, Network network) =>
+    private static bool IsConnected(ClusterTask task, Network network) =>
         task.HoldsResources() && task.Networks.Any(a => a.Network?.Id == network.Id);
 }

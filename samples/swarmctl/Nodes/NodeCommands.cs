@@ -3,7 +3,6 @@ using System.CommandLine;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Samples.Swarmctl;
@@ -71,9 +70,9 @@ internal static class NodeCommands
     private static async Task PrintAsync(Invocation run, Node node, bool all)
     {
         Names names = await run.ReadNamesAsync();
-        IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(new() { NodeIds = { node.Id } }, run.Cancellation);
+        IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { NodeIds = { node.Id } }, run.Cancellation);
         NodeFields.Of(node).WriteTo(run.Output);
-        ApiTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
+        ClusterTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
         if (shown.Length > 0)
         {
             run.Output.WriteLine();

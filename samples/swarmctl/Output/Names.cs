@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -67,12 +66,12 @@ internal sealed partial class Names(
     /// <summary>Gets whether the slot of a task has a number. In global services, each node is a slot.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if it has a number.</returns>
-    public bool HasSlotNumber(ApiTask task) => TaskNaming.HasSlotNumber(task, services.GetValueOrDefault(task.ServiceId));
+    public bool HasSlotNumber(ClusterTask task) => TaskNaming.HasSlotNumber(task, services.GetValueOrDefault(task.ServiceId));
 
     /// <summary>Gets the part of the name of a task that identifies its slot.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The number of the slot, or the name of the node.</returns>
-    public string Slot(ApiTask task) => HasSlotNumber(task) ? task.Slot.ToString(CultureInfo.InvariantCulture) : Node(task.NodeId);
+    public string Slot(ClusterTask task) => HasSlotNumber(task) ? task.Slot.ToString(CultureInfo.InvariantCulture) : Node(task.NodeId);
 
     /// <summary>Gets the name of a node.</summary>
     /// <param name="id">The id of the node.</param>

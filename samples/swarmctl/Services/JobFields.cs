@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using GoDuration = Swarm.Specs.GoDuration;
 
 namespace Swarm.Samples.Swarmctl;
@@ -16,7 +15,7 @@ internal static class JobFields
     /// <param name="service">The service.</param>
     /// <param name="tasks">The tasks of the service, including ended tasks.</param>
     /// <param name="now">The current time.</param>
-    public static void Add(FieldList fields, Service service, IReadOnlyCollection<ApiTask> tasks, DateTimeOffset now)
+    public static void Add(FieldList fields, Service service, IReadOnlyCollection<ClusterTask> tasks, DateTimeOffset now)
     {
         if (!service.IsJob())
         {

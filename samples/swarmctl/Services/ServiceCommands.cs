@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Compose;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Samples.Swarmctl;
@@ -129,12 +128,12 @@ internal static class ServiceCommands
 
     private static async Task PrintAsync(Invocation run, Service service, bool all)
     {
-        IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
+        IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { ServiceIds = { service.Id } }, run.Cancellation);
         Names names = await run.ReadNamesAsync();
         IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [service.Spec?.Task]);
         ServiceStatus status = (await run.Client.Services.GetStatusesAsync([service.Id], run.Cancellation)).SingleOrDefault() ?? new ServiceStatus();
         ServiceFields.Of(service, status, tasks, names, references, run.Now).WriteTo(run.Output);
-        ApiTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
+        ClusterTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
         if (shown.Length > 0)
         {
             run.Output.WriteLine();

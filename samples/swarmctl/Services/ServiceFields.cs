@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using GoDuration = Swarm.Specs.GoDuration;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
@@ -25,7 +24,7 @@ internal static class ServiceFields
     public static FieldList Of(
         Service service,
         ServiceStatus status,
-        IReadOnlyCollection<ApiTask> tasks,
+        IReadOnlyCollection<ClusterTask> tasks,
         Names names,
         IReadOnlyDictionary<string, string> references,
         DateTimeOffset now)
@@ -68,9 +67,9 @@ internal static class ServiceFields
         names.Network(network.Target) + (network.Aliases.Count > 0 ? $" (alias {string.Join(", ", network.Aliases)})" : "");
 
     // One line for each task that was restarted several times in a row.
-    private static void CrashLoops(FieldList fields, IEnumerable<ApiTask> tasks, Names names, DateTimeOffset now)
+    private static void CrashLoops(FieldList fields, IEnumerable<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
-        foreach (ApiTask task in tasks.Where(t => RestartBackoff.IsCrashLoop(t, now)))
+        foreach (ClusterTask task in tasks.Where(t => RestartBackoff.IsCrashLoop(t, now)))
         {
             string restarts = string.Create(CultureInfo.InvariantCulture, $"{RestartBackoff.GetRestarts(task)} restarts in a row");
             DateTimeOffset start = (task.Meta?.CreatedAt.ToTime() ?? now) + RestartBackoff.GetDelay(task);
@@ -81,9 +80,9 @@ internal static class ServiceFields
         }
     }
 
-    private static void LastError(FieldList fields, IEnumerable<ApiTask> tasks, Names names, DateTimeOffset now)
+    private static void LastError(FieldList fields, IEnumerable<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
-        ApiTask? last = tasks.Where(static t => TaskReasons.Of(t).Length > 0).MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
+        ClusterTask? last = tasks.Where(static t => TaskReasons.Of(t).Length > 0).MaxBy(static t => t.Status.Timestamp?.ToDateTimeOffset());
         if (last is not null)
         {
             fields.AddHeading("Last Error");

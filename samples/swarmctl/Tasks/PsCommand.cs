@@ -5,14 +5,13 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Compose;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
 /// <summary>The commands <c>swarmctl service ps</c>, <c>swarmctl stack ps</c> and <c>swarmctl node ps</c>.</summary>
 internal static class PsCommand
 {
-    private static readonly Dictionary<string, Func<ApiTask, Names, string, bool>> _filters = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, Func<ClusterTask, Names, string, bool>> _filters = new(StringComparer.Ordinal)
     {
         ["id"] = static (t, _, value) => t.Id.StartsWith(value, StringComparison.Ordinal),
         ["name"] = static (t, names, value) => PsTable.NameOf(t, names).StartsWith(value, StringComparison.Ordinal),
@@ -89,10 +88,10 @@ internal static class PsCommand
                 }
             }
 
-            IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(request, run.Cancellation);
+            IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(request, run.Cancellation);
             Names names = await run.ReadNamesAsync();
-            IEnumerable<ApiTask> matching = tasks.Where(t => filter.Matches(run, (key, value) => _filters[key](t, names, value)));
-            IReadOnlyList<ApiTask> shown = PsTable.Sort(matching.Where(t => !run.Get(current) || TaskTables.IsCurrent(t)), names);
+            IEnumerable<ClusterTask> matching = tasks.Where(t => filter.Matches(run, (key, value) => _filters[key](t, names, value)));
+            IReadOnlyList<ClusterTask> shown = PsTable.Sort(matching.Where(t => !run.Get(current) || TaskTables.IsCurrent(t)), names);
             run.PrintList(flags, shown, static t => t.Id, () => PsTable.Create(shown, names, run.Now));
             if (missing is not null)
             {

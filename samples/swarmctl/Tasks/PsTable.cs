@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -12,7 +12,7 @@ internal static class PsTable
     /// <param name="tasks">The tasks.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The sorted tasks.</returns>
-    public static IReadOnlyList<ApiTask> Sort(IEnumerable<ApiTask> tasks, Names names) =>
+    public static IReadOnlyList<ClusterTask> Sort(IEnumerable<ClusterTask> tasks, Names names) =>
     [
         .. tasks.OrderBy(t => Names.SortKey(names.Service(t.ServiceId)), StringComparer.Ordinal)
             .ThenBy(static t => t.Slot)
@@ -27,11 +27,11 @@ internal static class PsTable
     /// <param name="names">The names of services and nodes.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The table. Older tasks of a slot are below its newest task, and marked.</returns>
-    public static TextTable Create(IReadOnlyList<ApiTask> tasks, Names names, DateTimeOffset now)
+    public static TextTable Create(IReadOnlyList<ClusterTask> tasks, Names names, DateTimeOffset now)
     {
         var table = new TextTable(TextTable.ListGap, "ID", "Name", "Image", "Node", "Desired State", "Current State", "Error", "Ports");
         string previous = "";
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             string name = NameOf(task, names);
             table.Add(
@@ -53,6 +53,6 @@ internal static class PsTable
     /// <param name="task">The task.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The name. The id of the task if it has no service.</returns>
-    public static string NameOf(ApiTask task, Names names) =>
+    public static string NameOf(ClusterTask task, Names names) =>
         task.ServiceId.Length == 0 ? task.Id : $"{names.Service(task.ServiceId)}.{names.Slot(task)}";
 }

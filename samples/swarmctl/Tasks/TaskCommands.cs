@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -31,7 +31,7 @@ internal static class TaskCommands
         FormatFlag format = FormatFlag.ForInspect();
         return cli.CreateCommand("inspect", "Inspect a task", [id, .. format.Symbols], async run =>
         {
-            ApiTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
+            ClusterTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
             if (!format.TryPrint(run, task))
             {
                 IReadOnlyDictionary<string, string> references = await ReferenceNames.ReadAsync(run, [task.Spec]);
@@ -46,9 +46,9 @@ internal static class TaskCommands
         Option<bool> all = new("--all", "-a") { Description = "Also show old tasks that were replaced or stopped" };
         return cli.CreateCommand("ls", "List tasks", flags.Symbols.Prepend(all), async run =>
         {
-            IReadOnlyList<ApiTask> tasks = await run.Client.Tasks.ListAsync(cancellationToken: run.Cancellation);
+            IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(cancellationToken: run.Cancellation);
             Names names = await run.ReadNamesAsync();
-            IReadOnlyList<ApiTask> shown = PsTable.Sort(tasks.Where(t => run.Get(all) || TaskTables.IsCurrent(t)), names);
+            IReadOnlyList<ClusterTask> shown = PsTable.Sort(tasks.Where(t => run.Get(all) || TaskTables.IsCurrent(t)), names);
             run.PrintList(flags, shown, static t => t.Id, () => TaskTables.List(shown, tasks, names, run.Now));
         });
     }
@@ -58,7 +58,7 @@ internal static class TaskCommands
         Argument<string> id = Id();
         return cli.CreateCommand("remove", "Remove a task", [id], async run =>
         {
-            ApiTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
+            ClusterTask task = await run.Client.Tasks.ResolveAsync(run.Get(id), run.Cancellation);
             await run.Client.Tasks.RemoveAsync(task.Id, run.Cancellation);
             run.Output.WriteLine(task.Id);
         });

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -15,7 +15,7 @@ internal static class TaskFields
     /// <param name="references">The names of the secrets, configs and volumes of a process, by id.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The fields.</returns>
-    public static FieldList Of(ApiTask task, Names names, IReadOnlyDictionary<string, string> references, DateTimeOffset now)
+    public static FieldList Of(ClusterTask task, Names names, IReadOnlyDictionary<string, string> references, DateTimeOffset now)
     {
         var fields = new FieldList();
         fields.Add("ID", task.Id);
@@ -44,7 +44,7 @@ internal static class TaskFields
     }
 
     // The ports that the node reports replace configured ports with the number 0, because the node selects a free port for these.
-    private static IEnumerable<PortConfig> Ports(ApiTask task)
+    private static IEnumerable<PortConfig> Ports(ClusterTask task)
     {
         PortConfig[] reported = [.. task.Status?.PortStatus?.Ports ?? Enumerable.Empty<PortConfig>()];
         IEnumerable<PortConfig> configured = task.Endpoint?.Ports ?? Enumerable.Empty<PortConfig>();
@@ -55,7 +55,7 @@ internal static class TaskFields
         configured is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: 0 }
         && reported.TargetPort == configured.TargetPort && reported.Protocol == configured.Protocol;
 
-    private static void Status(FieldList fields, ApiTask task, DateTimeOffset now)
+    private static void Status(FieldList fields, ClusterTask task, DateTimeOffset now)
     {
         fields.AddHeading("Status");
         fields.Add("  Desired State", Wire.Name(task.DesiredState));

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -17,7 +17,7 @@ internal static class TaskTables
     /// <summary>Gets whether a table without --all contains a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if the task runs or should run, or if it is the completed task of a job.</returns>
-    public static bool IsCurrent(ApiTask task) => task.DesiredState <= TaskState.Complete;
+    public static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete;
 
     /// <summary>Creates the table of <c>ls</c>.</summary>
     /// <param name="tasks">The tasks, in order.</param>
@@ -26,7 +26,7 @@ internal static class TaskTables
     /// <param name="now">The current time.</param>
     /// <returns>The table.</returns>
     public static TextTable List(
-        IReadOnlyCollection<ApiTask> tasks, IReadOnlyCollection<ApiTask> all, Names names, DateTimeOffset now)
+        IReadOnlyCollection<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
     {
         TextTable table = Make(
             TextTable.ListGap,
@@ -50,7 +50,7 @@ internal static class TaskTables
     /// <param name="now">The current time.</param>
     /// <returns>The table.</returns>
     public static TextTable Inspect(
-        IEnumerable<ApiTask> tasks, IReadOnlyCollection<ApiTask> all, Names names, DateTimeOffset now)
+        IEnumerable<ClusterTask> tasks, IReadOnlyCollection<ClusterTask> all, Names names, DateTimeOffset now)
     {
         return Make(TextTable.InspectGap, _inspectHeadings, PsTable.Sort(tasks, names), all, names, t =>
         [
@@ -68,7 +68,7 @@ internal static class TaskTables
     /// <param name="task">The task.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The text, for example <c>RUNNING 3 seconds ago</c>.</returns>
-    public static string LastState(ApiTask task, DateTimeOffset now)
+    public static string LastState(ClusterTask task, DateTimeOffset now)
     {
         string ago = Human.Ago(task.Status?.Timestamp, now);
         return ago.Length == 0 ? State(task.ObservedState()) : $"{State(task.ObservedState())} {ago}";
@@ -77,16 +77,16 @@ internal static class TaskTables
     private static TextTable Make(
         int gap,
         string[] headings,
-        IReadOnlyCollection<ApiTask> tasks,
-        IReadOnlyCollection<ApiTask> all,
+        IReadOnlyCollection<ClusterTask> tasks,
+        IReadOnlyCollection<ClusterTask> all,
         Names names,
-        Func<ApiTask, string[]> cells)
+        Func<ClusterTask, string[]> cells)
     {
-        ILookup<(string, ulong, string), ApiTask> slots = all.ToLookup(t => SlotOf(t, names));
+        ILookup<(string, ulong, string), ClusterTask> slots = all.ToLookup(t => SlotOf(t, names));
         string[] reasons = [.. tasks.Select(t => Reason(t, slots[SlotOf(t, names)]))];
         bool errors = reasons.Any(static r => r.Length > 0);
         var table = new TextTable(gap, errors ? [.. headings, "Error"] : headings);
-        foreach ((ApiTask task, string reason) in tasks.Zip(reasons))
+        foreach ((ClusterTask task, string reason) in tasks.Zip(reasons))
         {
             table.Add(errors ? [.. cells(task), reason] : cells(task));
         }
@@ -96,7 +96,7 @@ internal static class TaskTables
 
     // If tasks of a slot fail again and again, the current task is always new and has no error. So the table shows the error of its
     // predecessor.
-    private static string Reason(ApiTask task, IEnumerable<ApiTask> slot)
+    private static string Reason(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string own = TaskReasons.Of(task);
         if (own.Length > 0 || task.ObservedState() >= TaskState.Running || !IsCurrent(task))
@@ -109,14 +109,14 @@ internal static class TaskTables
     }
 
     // The container of a user has no service. Its task only holds its addresses.
-    private static string Owner(ApiTask task, Names names) =>
+    private static string Owner(ClusterTask task, Names names) =>
         task.Spec?.Attachment is null ? names.Service(task.ServiceId) : AttachedContainer.Describe(task);
 
-    private static string SlotName(ApiTask task, Names names) =>
+    private static string SlotName(ClusterTask task, Names names) =>
         task.Spec?.Attachment is null ? $"{names.Service(task.ServiceId)}.{task.Slot}" : AttachedContainer.Describe(task);
 
     // Identifies the slot of a task. A task and its replacement have the same slot, or the same node in a global service. The task of a
     // container is never replaced.
-    private static (string, ulong, string) SlotOf(ApiTask task, Names names) =>
+    private static (string, ulong, string) SlotOf(ClusterTask task, Names names) =>
         (task.ServiceId, task.Slot, task.ServiceId.Length == 0 ? task.Id : names.HasSlotNumber(task) ? "" : task.NodeId);
 }

@@ -2,7 +2,7 @@
 using System.CommandLine;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -48,7 +48,7 @@ internal static class StatsCommand
 
     private static async Task PrintAsync(Invocation run, ListFlags flags, string by, UsageReport report, bool continues)
     {
-        IReadOnlyList<ApiTask> tasks = by == "task" ? await run.Client.Tasks.ListAsync(cancellationToken: run.Cancellation) : [];
+        IReadOnlyList<ClusterTask> tasks = by == "task" ? await run.Client.Tasks.ListAsync(cancellationToken: run.Cancellation) : [];
         Names names = await run.ReadNamesAsync();
         List<UsageRow> rows = UsageRow.Create(by, report.Tasks, tasks, names);
         if (continues)

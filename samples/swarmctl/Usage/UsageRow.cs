@@ -2,8 +2,8 @@
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Samples.Swarmctl;
 
@@ -24,7 +24,7 @@ internal sealed record UsageRow(string Id, string Name, string Node, int Tasks, 
     /// <param name="tasks">The tasks, for their names.</param>
     /// <param name="names">The names of services and nodes.</param>
     /// <returns>The rows, ordered by name.</returns>
-    public static List<UsageRow> Create(string by, IEnumerable<TaskUsage> usages, IEnumerable<ApiTask> tasks, Names names)
+    public static List<UsageRow> Create(string by, IEnumerable<TaskUsage> usages, IEnumerable<ClusterTask> tasks, Names names)
     {
         Dictionary<string, string> taskNames = tasks.ToDictionary(static t => t.Id, TaskNaming.Name, StringComparer.Ordinal);
         IEnumerable<UsageRow> rows = by switch

@@ -4,9 +4,9 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Tasks;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Logs;
 
@@ -32,11 +32,11 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         return false;
     }
 
-    internal void TaskAdded(ApiTask task) => Execute(machine.TaskAdded(task));
+    internal void TaskAdded(ClusterTask task) => Execute(machine.TaskAdded(task));
 
     internal void TaskRemoved(string taskId) => machine.TaskRemoved(taskId);
 
-    internal void StatusSaved(string taskId, Api.Objects.TaskStatus status)
+    internal void StatusSaved(string taskId, ClusterTaskStatus status)
     {
         if (status.State == TaskState.Rejected)
         {
@@ -83,7 +83,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         {
             // After a start, the executor first removes the leftovers of old tasks. Until then, the task has no controller.
             await tasks.WhenControllerDecidedAsync(read.TaskId).WaitAsync(publication.End);
-            ApiTask? task = tasks.Assigned.FirstOrDefault(task => task.Id == read.TaskId);
+            ClusterTask? task = tasks.Assigned.FirstOrDefault(task => task.Id == read.TaskId);
             if (task is not null && tasks.LogSource(read.TaskId, out Mailbox? executorMailbox) is { } source)
             {
                 // A task that ended writes no more lines. If it never ran, a reader that follows it could wait forever.
@@ -114,7 +114,7 @@ internal sealed partial class LogPublisher(LogsMachine machine, TaskSet tasks, M
         }
     }
 
-    private Task AddLineAsync(string subscriptionId, ApiTask task, in TaskLogLine line, Publication publication)
+    private Task AddLineAsync(string subscriptionId, ClusterTask task, in TaskLogLine line, Publication publication)
     {
         Execute(machine.Line(subscriptionId, task, line, out bool isFull));
         return isFull ? publication.WaitForSpaceAsync() : Task.CompletedTask;

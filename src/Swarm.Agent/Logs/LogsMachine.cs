@@ -2,8 +2,8 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Logs;
 
@@ -35,7 +35,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     /// <param name="message">A new subscription, or the end of a subscription.</param>
     /// <param name="tasks">The tasks on this node, ordered by id.</param>
     /// <returns>The actions to execute, in order.</returns>
-    internal IReadOnlyList<LogsOutput> Subscribed(SubscriptionMessage message, IEnumerable<ApiTask> tasks)
+    internal IReadOnlyList<LogsOutput> Subscribed(SubscriptionMessage message, IEnumerable<ClusterTask> tasks)
     {
         if (message.Close)
         {
@@ -55,7 +55,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
             bool served = _subscriptions.Count < options.MaxLogSubscriptions;
             _subscriptions[message.Id] = subscription;
             _outputs.Add(new LogsOutput.Open(message.Id));
-            foreach (ApiTask task in tasks.Where(task => served && subscription.Matches(task)))
+            foreach (ClusterTask task in tasks.Where(task => served && subscription.Matches(task)))
             {
                 Read(subscription, task.Id);
             }
@@ -69,7 +69,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
     /// <summary>Adds a new task of this node to the subscriptions that follow the logs.</summary>
     /// <returns>The actions to execute, in order.</returns>
-    internal IReadOnlyList<LogsOutput> TaskAdded(ApiTask task)
+    internal IReadOnlyList<LogsOutput> TaskAdded(ClusterTask task)
     {
         foreach (Subscription subscription in _subscriptions.Values)
         {
@@ -113,7 +113,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
     /// <param name="line">The line.</param>
     /// <param name="isFull">True if the reader must wait for <see cref="LogsOutput.Resume"/> before it adds another line.</param>
     /// <returns>The actions to execute, in order.</returns>
-    internal IReadOnlyList<LogsOutput> Line(string subscriptionId, ApiTask task, in TaskLogLine line, out bool isFull)
+    internal IReadOnlyList<LogsOutput> Line(string subscriptionId, ClusterTask task, in TaskLogLine line, out bool isFull)
     {
         isFull = false;
         if (_subscriptions.TryGetValue(subscriptionId, out Subscription? subscription))
@@ -281,7 +281,7 @@ internal sealed class LogsMachine(SwarmAgentOptions options)
 
         internal bool IsFull { get; set; }
 
-        internal bool Matches(ApiTask task) =>
+        internal bool Matches(ClusterTask task) =>
             message.Selector is { } selector
             && (selector.TaskIds.Contains(task.Id)
                 || selector.ServiceIds.Contains(task.ServiceId)

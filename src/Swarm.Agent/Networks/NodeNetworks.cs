@@ -13,7 +13,6 @@ using Swarm.Networking.Agent.Mapping;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent;
 
@@ -142,13 +141,13 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         }
     }
 
-    public async Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public async Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) ? await GetMachine(task).Tasks.CreateNamespaceAsync(task, cancellationToken) : null;
 
-    public async Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public async Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) ? await GetMachine(task).Containers.GetNetworksAsync(task, cancellationToken) : [];
 
-    public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         HasNetworks(task) && _machine is not null ? _machine.Tasks.DrainAsync(task.Id, cancellationToken) : Task.CompletedTask;
 
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default)
@@ -172,13 +171,13 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
         _support.Dispose();
     }
 
-    private static bool HasNetworks(ApiTask task)
+    private static bool HasNetworks(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return LocalTask.Create(task, "") is not null;
     }
 
-    private MachineNetworks GetMachine(ApiTask task)
+    private MachineNetworks GetMachine(ClusterTask task)
     {
         if (_machine is null)
         {

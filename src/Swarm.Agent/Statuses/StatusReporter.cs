@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Sessions;
 using Swarm.Agent.Threading;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 
@@ -35,7 +36,7 @@ internal sealed partial class StatusReporter
         _retry = new MailboxTimer(mailbox, () => _clock.Now, Retry);
     }
 
-    internal void Set(string taskId, TaskStatus status)
+    internal void Set(string taskId, ClusterTaskStatus status)
     {
         _core.Set(taskId, status);
         ScheduleSend();
@@ -109,10 +110,10 @@ internal sealed partial class StatusReporter
         ScheduleSend();
     }
 
-    private async void Send(SessionConnection connection, IReadOnlyList<(string TaskId, TaskStatus Status)> batch)
+    private async void Send(SessionConnection connection, IReadOnlyList<(string TaskId, ClusterTaskStatus Status)> batch)
     {
         var request = new UpdateTaskStatusRequest { SessionId = connection.SessionId };
-        foreach ((string taskId, TaskStatus status) in batch)
+        foreach ((string taskId, ClusterTaskStatus status) in batch)
         {
             request.Updates.Add(new UpdateTaskStatusRequest.Types.TaskStatusUpdate { TaskId = taskId, Status = status });
         }

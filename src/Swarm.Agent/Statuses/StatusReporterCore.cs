@@ -12,12 +12,12 @@ internal sealed class StatusReporterCore(int maxBatch)
     // The maximum size of a batch. It is far below the maximum size of a message.
     private const int MaxBatchBytes = 1024 * 1024;
 
-    private readonly SortedDictionary<string, TaskStatus> _latest = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ClusterTaskStatus> _latest = new(StringComparer.Ordinal);
 
     // The pending tasks in the order of their changes. The second map finds the position of a task in the queue.
     private readonly SortedDictionary<long, string> _queue = [];
     private readonly SortedDictionary<string, long> _positions = new(StringComparer.Ordinal);
-    private List<(string TaskId, TaskStatus Status)>? _inFlight;
+    private List<(string TaskId, ClusterTaskStatus Status)>? _inFlight;
     private int _singleBatchesLeft;
     private long _next;
     private bool _open;
@@ -28,7 +28,7 @@ internal sealed class StatusReporterCore(int maxBatch)
     /// <summary>Sets the latest status of a task.</summary>
     /// <param name="taskId">The task.</param>
     /// <param name="status">The status. Do not change it afterwards.</param>
-    internal void Set(string taskId, TaskStatus status)
+    internal void Set(string taskId, ClusterTaskStatus status)
     {
         _latest[taskId] = status;
         Enqueue(taskId);
@@ -62,7 +62,7 @@ internal sealed class StatusReporterCore(int maxBatch)
 
     /// <summary>Gets the next batch.</summary>
     /// <returns>The statuses in the order of their changes. Null if a batch is in flight or there is nothing to report.</returns>
-    internal IReadOnlyList<(string TaskId, TaskStatus Status)>? TryTakeBatch()
+    internal IReadOnlyList<(string TaskId, ClusterTaskStatus Status)>? TryTakeBatch()
     {
         if (!_open || _inFlight is not null || _queue.Count == 0)
         {
@@ -71,11 +71,11 @@ internal sealed class StatusReporterCore(int maxBatch)
 
         int max = _singleBatchesLeft > 0 ? 1 : maxBatch;
         int bytes = 0;
-        var batch = new List<(string TaskId, TaskStatus Status)>();
+        var batch = new List<(string TaskId, ClusterTaskStatus Status)>();
         while (batch.Count < max && _queue.Count > 0)
         {
             string taskId = _queue.First().Value;
-            TaskStatus status = _latest[taskId];
+            ClusterTaskStatus status = _latest[taskId];
             bytes += status.CalculateSize();
             if (batch.Count > 0 && bytes > MaxBatchBytes)
             {
@@ -97,9 +97,9 @@ internal sealed class StatusReporterCore(int maxBatch)
     /// <summary>The batch in flight failed. Its statuses are queued again, except those that have changed.</summary>
     internal void BatchFailed()
     {
-        foreach ((string taskId, TaskStatus status) in _inFlight ?? [])
+        foreach ((string taskId, ClusterTaskStatus status) in _inFlight ?? [])
         {
-            if (_latest.TryGetValue(taskId, out TaskStatus? latest) && ReferenceEquals(latest, status))
+            if (_latest.TryGetValue(taskId, out ClusterTaskStatus? latest) && ReferenceEquals(latest, status))
             {
                 Enqueue(taskId);
             }
@@ -128,7 +128,7 @@ internal sealed class StatusReporterCore(int maxBatch)
         return null;
     }
 
-    private void MoveToFront(List<(string TaskId, TaskStatus Status)> rejected)
+    private void MoveToFront(List<(string TaskId, ClusterTaskStatus Status)> rejected)
     {
         long front = (_queue.Count > 0 ? _queue.First().Key : _next) - rejected.Count;
         foreach ((string taskId, _) in rejected)

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent;
 
@@ -24,7 +24,7 @@ internal static class AgentMeter
 
     /// <summary>Starts the activity of an operation.</summary>
     /// <returns>The activity. Null if nobody collects it, and for a wait, because a wait lasts as long as the work of the task.</returns>
-    public static Activity? Start(TaskOperation operation, ApiTask task)
+    public static Activity? Start(TaskOperation operation, ClusterTask task)
     {
         if (operation == TaskOperation.Wait || !Activities.HasListeners())
         {

@@ -2,9 +2,9 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Agent.Assignments;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tasks;
 
@@ -30,8 +30,8 @@ internal sealed class TaskManagerCore
     internal static readonly TimeSpan MaxStopRetryTime = TimeSpan.FromSeconds(10);
 
     private readonly TimeSpan _retryDelay;
-    private ApiTask _task;
-    private TaskStatus _status;
+    private ClusterTask _task;
+    private ClusterTaskStatus _status;
     private TaskDecision _decision;
     private DateTimeOffset? _notBefore;
     private AssignmentPhase _assignment;
@@ -50,7 +50,7 @@ internal sealed class TaskManagerCore
     private DateTimeOffset? _unreachableSince;
     private int _removeAttempts;
     private int _releaseAttempts;
-    private ApiTask? _reassigned;
+    private ClusterTask? _reassigned;
 
     /// <summary>Creates the state machine of a task.</summary>
     /// <param name="stored">The task from the store, or a newly assigned task with a null status.</param>
@@ -60,7 +60,7 @@ internal sealed class TaskManagerCore
     {
         _retryDelay = retryDelay;
         _task = stored.Task;
-        _status = stored.Status ?? stored.Task.Status ?? new TaskStatus();
+        _status = stored.Status ?? stored.Task.Status ?? new ClusterTaskStatus();
         SavedStatus = _status;
         _assignment = stored.IsAssigned ? AssignmentPhase.Assigned : AssignmentPhase.Unassigned;
         _savePending = !isStored;
@@ -104,13 +104,13 @@ internal sealed class TaskManagerCore
     }
 
     /// <summary>The task as last assigned.</summary>
-    internal ApiTask Task => _task;
+    internal ClusterTask Task => _task;
 
     /// <summary>The last observed status. Do not change it.</summary>
-    internal TaskStatus Status => _status;
+    internal ClusterTaskStatus Status => _status;
 
     /// <summary>The status that was last written to disk. Before the first write: the initial status.</summary>
-    internal TaskStatus SavedStatus { get; private set; }
+    internal ClusterTaskStatus SavedStatus { get; private set; }
 
     /// <summary>True if the work of the task has ended and this is on disk.</summary>
     internal bool HasEnded => IsDeleted || (_status.State.IsTerminal() && !_savePending);
@@ -164,7 +164,7 @@ internal sealed class TaskManagerCore
     internal void DependenciesReceived() => _needsDependencies = false;
 
     /// <summary>The manager assigned the task again or changed it.</summary>
-    internal void Assign(ApiTask task)
+    internal void Assign(ClusterTask task)
     {
         if (IsUnassigned)
         {
@@ -206,7 +206,7 @@ internal sealed class TaskManagerCore
     }
 
     /// <summary>Gets whether a task uses the networks of the cluster. Networks without addresses exist on each node separately.</summary>
-    internal static bool HasNetworks(ApiTask task) =>
+    internal static bool HasNetworks(ClusterTask task) =>
         task.Networks.Count > 0 && task.Networks.Any(static network => network.Addresses.Count > 0);
 
     /// <summary>
@@ -311,7 +311,7 @@ internal sealed class TaskManagerCore
     internal void Deleted() => _assignment = AssignmentPhase.Deleted;
 
     /// <summary>The new assignment, if the manager assigned the task again during the cleanup. Usually null.</summary>
-    internal ApiTask? AssignedAgain => _reassigned;
+    internal ClusterTask? AssignedAgain => _reassigned;
 
     /// <summary>Gets the next step.</summary>
     /// <returns>The step. Call this method again after the step.</returns>
@@ -408,7 +408,7 @@ internal sealed class TaskManagerCore
             return;
         }
 
-        TaskStatus status = _status.ShallowCopy();
+        ClusterTaskStatus status = _status.ShallowCopy();
         status.Timestamp = Timestamp.FromDateTimeOffset(now);
         status.State = decision.State;
         status.Message = decision.Message.Length > 0 || moved ? decision.Message : status.Message;
@@ -426,14 +426,14 @@ internal sealed class TaskManagerCore
             return;
         }
 
-        TaskStatus status = _status.ShallowCopy();
+        ClusterTaskStatus status = _status.ShallowCopy();
         status.Container = runtimeStatus.Container ?? status.Container;
         status.PortStatus = runtimeStatus.Ports ?? status.PortStatus;
         _status = status;
         _savePending = true;
     }
 
-    private static bool SameDefinition(ApiTask a, ApiTask b) =>
+    private static bool SameDefinition(ClusterTask a, ClusterTask b) =>
         Equals(a.Spec, b.Spec) && Equals(a.Annotations, b.Annotations) && Equals(a.ServiceAnnotations, b.ServiceAnnotations)
         && Equals(a.Endpoint, b.Endpoint) && Equals(a.LogDriver, b.LogDriver)
         && a.Networks.Equals(b.Networks) && a.Volumes.Equals(b.Volumes)

@@ -2,9 +2,9 @@
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
 using Swarm.Agent.Threading;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tasks;
 

@@ -5,9 +5,9 @@ using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
 using Swarm.Agent.Threading;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tasks;
 
@@ -46,10 +46,10 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>Raised when the status of a task is on disk and can be reported, or when a task waits for the disk.</summary>
-    internal event Action<string, TaskStatus>? StatusSaved;
+    internal event Action<string, ClusterTaskStatus>? StatusSaved;
 
     /// <summary>Raised when the manager assigned a new task to the node.</summary>
-    internal event Action<ApiTask>? Added;
+    internal event Action<ClusterTask>? Added;
 
     /// <summary>Raised when a task is no longer assigned. Its status is not reported any longer.</summary>
     internal event Action<string>? Removed;
@@ -57,7 +57,7 @@ internal sealed partial class TaskSet
     /// <summary>
     /// Gets whether an executor can get a task. If not, the task waits. Call <see cref="ContinueWaiting"/> after the result has changed.
     /// </summary>
-    internal Func<IExecutor, ApiTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
+    internal Func<IExecutor, ClusterTask, bool> IsExecutorReady { get; init; } = static (_, _) => true;
 
     /// <summary>Called after the work of a task has ended.</summary>
     internal Action Ended { get; init; } = static () => { };
@@ -69,7 +69,7 @@ internal sealed partial class TaskSet
     internal IReadOnlyDictionary<TaskState, int> Counts => _counts.Read();
 
     /// <summary>The tasks that are assigned to this node, ordered by id.</summary>
-    internal IEnumerable<ApiTask> Assigned =>
+    internal IEnumerable<ClusterTask> Assigned =>
         _runners.Values.Where(static runner => !runner.Core.IsUnassigned).Select(static runner => runner.Core.Task);
 
     /// <summary>The tasks whose work runs, ordered by id.</summary>
@@ -116,7 +116,7 @@ internal sealed partial class TaskSet
     }
 
     /// <summary>The manager assigned a task or changed it.</summary>
-    internal void Put(ApiTask task)
+    internal void Put(ClusterTask task)
     {
         if (_runners.TryGetValue(task.Id, out TaskRunner? runner))
         {
@@ -279,7 +279,7 @@ internal sealed partial class TaskSet
         Count(runner, null);
         if (runner.Core.AssignedAgain is { } again)
         {
-            var status = new TaskStatus
+            var status = new ClusterTaskStatus
             {
                 Timestamp = Timestamp.FromDateTimeOffset(_mailbox.Time.GetUtcNow()),
                 State = TaskState.Shutdown,
@@ -307,7 +307,7 @@ internal sealed partial class TaskSet
 
         // The work of other programs outlives the agent. The node can have lost the executor by mistake.
         string name = RuntimePlugins.NameOf(stored.Task);
-        TaskStatus? status = stored.Status ?? stored.Task.Status;
+        ClusterTaskStatus? status = stored.Status ?? stored.Task.Status;
         if (status?.State is not (TaskState.Starting or TaskState.Running) || name is RuntimePlugins.InProcess or RuntimeNames.NetworkCheck)
         {
             return true;
@@ -336,7 +336,7 @@ internal sealed partial class TaskSet
         return controller;
     }
 
-    private ITaskController? CreateController(ApiTask task, out string rejection)
+    private ITaskController? CreateController(ClusterTask task, out string rejection)
     {
         rejection = "";
         try

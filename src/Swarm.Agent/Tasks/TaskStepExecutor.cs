@@ -2,9 +2,9 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent.Assignments;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tasks;
 
@@ -95,7 +95,7 @@ internal sealed class TaskStepExecutor(
         }
     }
 
-    private async Task UpdateAsync(ApiTask task)
+    private async Task UpdateAsync(ClusterTask task)
     {
         core.Updated();
         if (await CallAsync(token => Controller!.UpdateAsync(task, token)) is { } error)

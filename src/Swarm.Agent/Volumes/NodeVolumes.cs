@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Volumes;
 
@@ -142,7 +141,7 @@ internal sealed partial class NodeVolumes
     /// <summary>Waits until all volumes of a task are available. Can be called from any thread.</summary>
     /// <returns>Completes when the volumes are available.</returns>
     /// <exception cref="TaskControllerException">A volume did not become available in time.</exception>
-    internal Task WaitAsync(ApiTask task, CancellationToken cancellationToken) =>
+    internal Task WaitAsync(ClusterTask task, CancellationToken cancellationToken) =>
         task.GetVolumes().All(v => GetPath(v.Id) is not null)
             ? Task.CompletedTask
             : _mailbox.RunAsync(() => WaitInMailboxAsync(task, cancellationToken));
@@ -199,7 +198,7 @@ internal sealed partial class NodeVolumes
         cancellationToken.ThrowIfCancellationRequested();
     }
 
-    private async Task WaitInMailboxAsync(ApiTask task, CancellationToken cancellationToken)
+    private async Task WaitInMailboxAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         // Without a manager, the node cannot know whether the volume will be available.
         SessionConnection? connection = _connection;

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Client;
@@ -35,7 +34,7 @@ internal static class EventDescriber
         {
             Service => first with { Service = o.Name },
             Node => first with { Name = nodes.GetValueOrDefault(o.Id, o.Id), Node = nodes.GetValueOrDefault(o.Id, o.Id) },
-            ApiTask task => OfTask(first, task, nodes, services.GetValueOrDefault(task.ServiceId)),
+            ClusterTask task => OfTask(first, task, nodes, services.GetValueOrDefault(task.ServiceId)),
             _ => first,
         };
         IEnumerable<(string Action, string Text)> found = (change.Kind, o) switch
@@ -43,7 +42,7 @@ internal static class EventDescriber
             (ObjectChangeKind.Created, Node) => [("create", "joined the cluster")],
             (ObjectChangeKind.Created, _) => [("create", "was created")],
             (ObjectChangeKind.Removed, _) => [("remove", "was removed")],
-            (_, ApiTask task) => OfTask((ApiTask)change.Previous!, task, first.Node),
+            (_, ClusterTask task) => OfTask((ClusterTask)change.Previous!, task, first.Node),
             (_, Service service) => OfService((Service)change.Previous!, service),
             (_, Node node) => OfNode((Node)change.Previous!, node),
             (_, Cluster cluster) => OfSpec(((Cluster)change.Previous!).Spec, cluster.Spec),
@@ -56,7 +55,7 @@ internal static class EventDescriber
         return found.Select(f => first with { Action = f.Action, Text = f.Text });
     }
 
-    private static ClusterEvent OfTask(ClusterEvent first, ApiTask task, IReadOnlyDictionary<string, string> nodes, Service? owner)
+    private static ClusterEvent OfTask(ClusterEvent first, ClusterTask task, IReadOnlyDictionary<string, string> nodes, Service? owner)
     {
         string service = task.ServiceAnnotations?.Name ?? "";
         string node = task.NodeId.Length == 0 ? "" : nodes.GetValueOrDefault(task.NodeId, task.NodeId);
@@ -67,7 +66,7 @@ internal static class EventDescriber
     private static IEnumerable<(string Action, string Text)> OfSpec(object? old, object? spec) =>
         Equals(old, spec) ? [] : [("update", "has new settings")];
 
-    private static IEnumerable<(string Action, string Text)> OfTask(ApiTask old, ApiTask task, string node)
+    private static IEnumerable<(string Action, string Text)> OfTask(ClusterTask old, ClusterTask task, string node)
     {
         TaskState state = task.ObservedState();
         string action = state.ToString().ToLowerInvariant();

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -80,7 +80,7 @@ internal static class Advice
 
     /// <summary>Gets advice for a slot whose tasks fail.</summary>
     /// <returns>The advice. Empty if the task never started: it has no output, and its error says what is wrong.</returns>
-    public static string ForFailure(ApiTask task)
+    public static string ForFailure(ClusterTask task)
     {
         string error = TaskReasons.Of(task);
         if (!error.Contains(MissingImage, StringComparison.Ordinal))
@@ -95,7 +95,7 @@ internal static class Advice
     }
 
     // These runtimes report a container or process. Other runtimes can report none.
-    private static bool HasStarted(ApiTask task) => task.ObservedState() != TaskState.Rejected
+    private static bool HasStarted(ClusterTask task) => task.ObservedState() != TaskState.Rejected
         && !TaskReasons.Of(task).StartsWith(NotStarted, StringComparison.Ordinal)
         && (task.Status?.Container is not null
             || RuntimeNames.Get(task.Spec) is not (RuntimeNames.Docker or RuntimeNames.Process or RuntimeNames.InProcess));

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -15,7 +14,7 @@ internal static class AttemptExplainer
     /// <param name="current">The current task. It is left out.</param>
     /// <param name="nodes">The nodes.</param>
     /// <returns>The attempts, newest first. Equal attempts one after the other are one entry.</returns>
-    public static IReadOnlyList<SlotAttempt> Explain(List<ApiTask> slot, ApiTask current, NodeExplainer nodes)
+    public static IReadOnlyList<SlotAttempt> Explain(List<ClusterTask> slot, ClusterTask current, NodeExplainer nodes)
     {
         var attempts = new List<SlotAttempt>();
         for (int i = slot.Count - 1; i >= 0; i--)
@@ -25,7 +24,7 @@ internal static class AttemptExplainer
                 continue;
             }
 
-            ApiTask? next = i + 1 < slot.Count ? slot[i + 1] : null;
+            ClusterTask? next = i + 1 < slot.Count ? slot[i + 1] : null;
             string text = Describe(slot[i], next, nodes);
             if (attempts is [.., { } last] && last.Text == text)
             {
@@ -42,7 +41,7 @@ internal static class AttemptExplainer
 
     /// <summary>Describes the end of a task in one or two words.</summary>
     /// <returns>For example "failed".</returns>
-    public static string EndOf(ApiTask task) => task.ObservedState() switch
+    public static string EndOf(ClusterTask task) => task.ObservedState() switch
     {
         TaskState.Complete => "ended without an error",
         TaskState.Failed => "failed",
@@ -53,7 +52,7 @@ internal static class AttemptExplainer
 
     /// <summary>Gets the reason why a task ended.</summary>
     /// <returns>The error, or the exit code of its container. Empty if there was no error.</returns>
-    public static string ReasonOf(ApiTask task)
+    public static string ReasonOf(ClusterTask task)
     {
         string error = TaskReasons.Of(task);
         bool hasFailed = task.ObservedState() == TaskState.Failed;
@@ -62,7 +61,7 @@ internal static class AttemptExplainer
             : error;
     }
 
-    private static string Describe(ApiTask task, ApiTask? next, NodeExplainer nodes)
+    private static string Describe(ClusterTask task, ClusterTask? next, NodeExplainer nodes)
     {
         string where = task.NodeId.Length > 0 ? " on " + nodes.NameOf(task.NodeId) : "";
         if (!task.ObservedState().IsTerminal())

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using GoDuration = Swarm.Specs.GoDuration;
 
 namespace Swarm.Client;
@@ -14,15 +13,15 @@ internal static class JobRunProgress
     private const int MaxDescribed = 20;
 
     /// <summary>Computes the progress of a job from its tasks.</summary>
-    public static ServiceProgress Of(Service job, IReadOnlyCollection<ApiTask> tasks)
+    public static ServiceProgress Of(Service job, IReadOnlyCollection<ClusterTask> tasks)
     {
         ulong run = job.GetRun();
         ulong running = 0;
         ulong completed = 0;
         bool isActive = false;
         ulong slots = 0;
-        List<ApiTask> open = [];
-        foreach (IGrouping<(ulong, string), ApiTask> slot in tasks
+        List<ClusterTask> open = [];
+        foreach (IGrouping<(ulong, string), ClusterTask> slot in tasks
             .Where(t => t.GetRun() == run && t.DesiredState < TaskState.Remove).GroupBy(t => SlotOf(job, t)))
         {
             slots++;
@@ -46,18 +45,18 @@ internal static class JobRunProgress
     }
 
     /// <summary>Describes the runs of which the cluster still has tasks, newest first.</summary>
-    public static string[] DescribeRuns(Service job, IEnumerable<ApiTask> tasks) =>
+    public static string[] DescribeRuns(Service job, IEnumerable<ClusterTask> tasks) =>
     [
         .. tasks.Where(t => t.ServiceId == job.Id && t.DesiredState < TaskState.Remove).GroupBy(static t => t.GetRun())
             .OrderByDescending(static run => run.Key).Take(MaxDescribed).Select(run => Describe(job, run.Key, [.. run])),
     ];
 
-    private static string Describe(Service job, ulong run, ApiTask[] tasks)
+    private static string Describe(Service job, ulong run, ClusterTask[] tasks)
     {
         // The task that decides the result of each slot.
-        ApiTask[] last = [.. tasks.GroupBy(t => SlotOf(job, t))
+        ClusterTask[] last = [.. tasks.GroupBy(t => SlotOf(job, t))
             .Select(static slot => slot.MaxBy(static t => (t.ObservedState() == TaskState.Complete, TaskReasons.CreatedAt(t)))!)];
-        ApiTask[] open = Array.FindAll(last, static t => t.ObservedState() != TaskState.Complete);
+        ClusterTask[] open = Array.FindAll(last, static t => t.ObservedState() != TaskState.Complete);
         string error = open.Select(static t => t.Status?.Err ?? "").FirstOrDefault(static e => e.Length > 0) ?? "";
         DateTimeOffset start = tasks.Min(TaskReasons.CreatedAt);
         DateTimeOffset end = last.Max(t => t.Status?.Timestamp.ToTime() ?? start);
@@ -70,7 +69,7 @@ internal static class JobRunProgress
         return string.Create(CultureInfo.InvariantCulture, $"run {run} started at {start:yyyy-MM-dd HH:mm:ss} UTC, and {result}");
     }
 
-    private static (ServicePhase Phase, string Reason) GetPhase(Service job, List<ApiTask> open, bool isComplete, bool isActive)
+    private static (ServicePhase Phase, string Reason) GetPhase(Service job, List<ClusterTask> open, bool isComplete, bool isActive)
     {
         if (!JobRuns.HasStarted(job))
         {
@@ -93,6 +92,6 @@ internal static class JobRunProgress
     }
 
     // The tasks of a replicated job move between nodes.
-    private static (ulong Slot, string Node) SlotOf(Service job, ApiTask task) =>
+    private static (ulong Slot, string Node) SlotOf(Service job, ClusterTask task) =>
         (task.Slot, job.Spec.GlobalJob is not null ? task.NodeId : "");
 }

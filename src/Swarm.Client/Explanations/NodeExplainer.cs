@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -20,7 +19,7 @@ internal sealed class NodeExplainer
     private readonly TaskPlacer _placer;
     private readonly Node[] _nodes;
 
-    public NodeExplainer(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks, DateTimeOffset now)
+    public NodeExplainer(IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks, DateTimeOffset now)
     {
         _nodes = [.. nodes.OrderBy(NameText.Of, StringComparer.Ordinal).ThenBy(static n => n.Id, StringComparer.Ordinal)];
         IReadOnlyDictionary<string, string> replaced = NodeHostnames.FindReplaced(_nodes);
@@ -34,7 +33,7 @@ internal sealed class NodeExplainer
             set.AddOrUpdateNode(node);
         }
 
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             set.AddOrUpdateTask(task, now);
         }
@@ -56,7 +55,7 @@ internal sealed class NodeExplainer
     /// <summary>Gets the nodes that cannot run a task.</summary>
     /// <param name="task">The task. If it has a node, only this node is checked.</param>
     /// <returns>The nodes with their reasons, ordered by name.</returns>
-    public IReadOnlyList<NodeObstacle> Explain(ApiTask task) =>
+    public IReadOnlyList<NodeObstacle> Explain(ClusterTask task) =>
     [
         .. (task.NodeId.Length == 0 ? Nodes : _nodes.Where(n => n.Id == task.NodeId))
             .Select(n => Explain(task, n))
@@ -65,12 +64,12 @@ internal sealed class NodeExplainer
 
     /// <summary>Finds the constraints that prevent a task from running on the most suitable node.</summary>
     /// <returns>The constraints that this node does not meet. Empty if no node has this reason.</returns>
-    public string[] FindMissedConstraints(ApiTask task, IEnumerable<NodeObstacle> obstacles) => obstacles
+    public string[] FindMissedConstraints(ClusterTask task, IEnumerable<NodeObstacle> obstacles) => obstacles
         .Where(static o => o.Reason == PlacementReason.ConstraintNotMet)
         .Select(o => GetMissedConstraints(task, Find(o.NodeId)!))
         .MinBy(static missed => missed.Length) ?? [];
 
-    private NodeObstacle? Explain(ApiTask task, Node node)
+    private NodeObstacle? Explain(ClusterTask task, Node node)
     {
         if (_placer.Check(task.WithNodeId(node.Id)).Failure is not { Counts: [FailureCount cause, ..] }
             || !_placer.Nodes.TryGetNode(node.Id, out NodeInfo? info))
@@ -113,7 +112,7 @@ internal sealed class NodeExplainer
             : "is drained";
     }
 
-    private static string DescribeShortage(ApiTask task, NodeInfo node)
+    private static string DescribeShortage(ClusterTask task, NodeInfo node)
     {
         Resources needed = task.Spec.Resources.Reservations;
         var texts = new List<string>();
@@ -137,20 +136,20 @@ internal sealed class NodeExplainer
         }
     }
 
-    private static string DescribeConstraints(ApiTask task, Node node)
+    private static string DescribeConstraints(ClusterTask task, Node node)
     {
         string[] missed = GetMissedConstraints(task, node);
         string reason = missed.Any(static c => c.StartsWith("node.hostname", StringComparison.OrdinalIgnoreCase)) ? node.GetHostnameProblem() : "";
         return $"does not meet {string.Join(" and ", missed)}{(reason.Length > 0 ? $": {reason}" : "")}";
     }
 
-    private static string[] GetMissedConstraints(ApiTask task, Node node) =>
+    private static string[] GetMissedConstraints(ClusterTask task, Node node) =>
     [
         .. (task.Spec?.Placement?.Constraints ?? []).Where(c =>
             !ConstraintExpression.TryParse(c, out ConstraintExpression? constraint, out _) || !constraint.Matches(node)),
     ];
 
-    private static string DescribePorts(ApiTask task, NodeInfo node)
+    private static string DescribePorts(ClusterTask task, NodeInfo node)
     {
         IEnumerable<PortConfig> ports = task.Endpoint?.Ports is { Count: > 0 } allocated ? allocated : task.Endpoint?.Spec?.Ports ?? [];
         string[] taken = [.. ports
@@ -160,7 +159,7 @@ internal sealed class NodeExplainer
     }
 
     // Empty if another plugin is missing.
-    private static string DescribePlugins(ApiTask task, Node node)
+    private static string DescribePlugins(ClusterTask task, Node node)
     {
         string runtime = RuntimeNames.Get(task.Spec);
         PluginDescription[] runtimes = [.. (node.Description?.Engine?.Plugins ?? []).Where(static p => p.Type == RuntimeNames.PluginType)];
@@ -173,13 +172,13 @@ internal sealed class NodeExplainer
     }
 
     // Empty if the networks of the node are not the problem.
-    private static string DescribeNetworks(ApiTask task, Node node) =>
+    private static string DescribeNetworks(ClusterTask task, Node node) =>
         task.Networks.Any(static a => a.Network?.GetDriver() == NetworkObjects.Overlay)
         && !node.HasNetworkDriver(NetworkObjects.Overlay)
         && node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? reason) == true
             ? $"cannot connect tasks to networks: {reason.TrimEnd('.')}" : "";
 
-    private static string DescribePlatform(ApiTask task, Node node)
+    private static string DescribePlatform(ClusterTask task, Node node)
     {
         Platform actual = node.Description?.Platform ?? new Platform();
         string[] supported = [.. task.Spec.Placement.Platforms.Select(static p => $"{p.Os}/{p.Architecture}").Distinct()];

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Client;
@@ -20,7 +19,7 @@ internal static class ServiceFailures
     /// <param name="service">The service. It must have an update status.</param>
     /// <param name="tasks">All tasks of the service.</param>
     /// <returns>The reason in brackets, after a space. Empty if it is unknown.</returns>
-    public static string OfUpdate(Service service, IReadOnlyCollection<ApiTask> tasks)
+    public static string OfUpdate(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         string message = service.UpdateStatus.Message;
         string reason = FindCause(service, tasks) is { } failed ? TaskReasons.Of(failed) : "";
@@ -31,7 +30,7 @@ internal static class ServiceFailures
 
     /// <summary>Finds the task because of which an update failed. The message of the update contains its id.</summary>
     /// <returns>The task. Null if it is unknown, or if it no longer exists.</returns>
-    public static ApiTask? FindCause(Service service, IEnumerable<ApiTask> tasks)
+    public static ClusterTask? FindCause(Service service, IEnumerable<ClusterTask> tasks)
     {
         string[] words = service.UpdateStatus?.Message.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries) ?? [];
         return tasks.FirstOrDefault(t => words.Contains(t.Id));
@@ -39,11 +38,11 @@ internal static class ServiceFailures
 
     /// <summary>Gets the first reason why a slot does not run.</summary>
     /// <returns>The name of the task and the reason. Empty if no task has one.</returns>
-    public static string OfSlots(Service service, IReadOnlyCollection<ApiTask> tasks)
+    public static string OfSlots(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
-        foreach (List<ApiTask> slot in SlotsOf(service, tasks))
+        foreach (List<ClusterTask> slot in SlotsOf(service, tasks))
         {
-            ApiTask newest = slot[^1];
+            ClusterTask newest = slot[^1];
             if (newest.ObservedState() == TaskState.Running || !ServiceProgress.IsCurrent(service, newest))
             {
                 continue;
@@ -65,11 +64,11 @@ internal static class ServiceFailures
     /// <param name="service">The service. It must not have an update in progress.</param>
     /// <param name="tasks">All tasks of the service.</param>
     /// <returns>What happened, with the setting that prevents a restart. Empty if there is no such slot.</returns>
-    public static string Final(Service service, IReadOnlyCollection<ApiTask> tasks)
+    public static string Final(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
-        foreach (List<ApiTask> slot in SlotsOf(service, tasks))
+        foreach (List<ClusterTask> slot in SlotsOf(service, tasks))
         {
-            ApiTask newest = slot[^1];
+            ClusterTask newest = slot[^1];
 
             // If the spec is different, an update will replace the task.
             if (slot.Exists(static t => t.DesiredState <= TaskState.Running) || !EndedByItself(newest)
@@ -93,10 +92,10 @@ internal static class ServiceFailures
     }
 
     // A service whose work always ends at once never converges, although no task has an error.
-    private static string OfCompletion(List<ApiTask> slot)
+    private static string OfCompletion(List<ClusterTask> slot)
     {
-        ApiTask newest = slot[^1];
-        ApiTask last = newest.ObservedState() != TaskState.Complete && slot.Count > 1 ? slot[^2] : newest;
+        ClusterTask newest = slot[^1];
+        ClusterTask last = newest.ObservedState() != TaskState.Complete && slot.Count > 1 ? slot[^2] : newest;
         bool isSameWork = Equals(last.SpecVersion, newest.SpecVersion) || Equals(last.Spec, newest.Spec);
         return last.ObservedState() == TaskState.Complete && isSameWork
             ? "the work ended without an error, but the tasks of a service must not end"
@@ -104,7 +103,7 @@ internal static class ServiceFailures
     }
 
     /// <summary>Says why the newest task of a slot is not restarted. Null if it is restarted.</summary>
-    public static string? LimitOf(List<ApiTask> slot) => slot[^1].Spec?.Restart switch
+    public static string? LimitOf(List<ClusterTask> slot) => slot[^1].Spec?.Restart switch
     {
         { Condition: Condition.None } => "its restart condition is 'none'",
         { Condition: Condition.OnFailure } when slot[^1].ObservedState() == TaskState.Complete => "its restart condition is 'on-failure'",
@@ -115,16 +114,16 @@ internal static class ServiceFailures
 
     /// <summary>Gets whether the work of a task ended without a request to stop.</summary>
     /// <returns>True if the work ended.</returns>
-    public static bool EndedByItself(ApiTask task) => task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
+    public static bool EndedByItself(ClusterTask task) => task.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
 
-    private static string NameOf(Service service, ApiTask task) =>
+    private static string NameOf(Service service, ClusterTask task) =>
         string.Create(CultureInfo.InvariantCulture, $"{service.Spec.Annotations?.Name}.{task.Slot}");
 
     /// <summary>Groups tasks by their slots. In a global service, each node is a slot.</summary>
     /// <param name="service">The service. Null if it is unknown.</param>
     /// <param name="tasks">The tasks of the service.</param>
     /// <returns>The tasks of each slot, oldest first.</returns>
-    public static IEnumerable<List<ApiTask>> SlotsOf(Service? service, IEnumerable<ApiTask> tasks) => tasks
+    public static IEnumerable<List<ClusterTask>> SlotsOf(Service? service, IEnumerable<ClusterTask> tasks) => tasks
         .Where(static t => t.DesiredState < TaskState.Remove)
         .GroupBy(t => (t.Slot, Node: TaskNaming.HasSlotNumber(t, service) ? "" : t.NodeId))
         .OrderBy(static g => g.Key.Slot)
@@ -135,5 +134,5 @@ internal static class ServiceFailures
             .ThenBy(static t => t.Id, StringComparer.Ordinal)
             .ToList());
 
-    private static int CountEnds(List<ApiTask> slot) => slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
+    private static int CountEnds(List<ClusterTask> slot) => slot.Count(t => EndedByItself(t) && Equals(t.SpecVersion, slot[^1].SpecVersion));
 }

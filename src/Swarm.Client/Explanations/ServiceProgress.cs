@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Client;
@@ -34,7 +33,7 @@ public sealed record ServiceProgress(
     /// <param name="service">The service.</param>
     /// <param name="tasks">All tasks of the service.</param>
     /// <returns>The progress.</returns>
-    public static ServiceProgress Of(Service service, IReadOnlyCollection<ApiTask> tasks)
+    public static ServiceProgress Of(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(tasks);
@@ -49,7 +48,7 @@ public sealed record ServiceProgress(
         ulong running = 0;
         ulong updated = 0;
         ulong current = 0;
-        foreach (ApiTask task in tasks.Where(static t => t.DesiredState <= TaskState.Running))
+        foreach (ClusterTask task in tasks.Where(static t => t.DesiredState <= TaskState.Running))
         {
             bool isRunning = task.ObservedState() == TaskState.Running;
             bool isCurrent = IsCurrent(service, task);
@@ -71,7 +70,7 @@ public sealed record ServiceProgress(
     }
 
     private static (ServicePhase Phase, string Reason) GetPhase(
-        Service service, IReadOnlyCollection<ApiTask> tasks, bool all, bool isMissing)
+        Service service, IReadOnlyCollection<ClusterTask> tasks, bool all, bool isMissing)
     {
         // A rollback that a user requested keeps the other spec as the previous spec. An automatic rollback has none.
         bool isAutomatic = service.PreviousSpec is null;
@@ -96,7 +95,7 @@ public sealed record ServiceProgress(
         }
     }
 
-    private static bool HasCompleted(Service service, List<ApiTask> slot) =>
+    private static bool HasCompleted(Service service, List<ClusterTask> slot) =>
         !slot.Exists(static t => t.DesiredState <= TaskState.Running)
         && slot[^1].ObservedState() == TaskState.Complete
         && slot[^1].Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any }
@@ -110,7 +109,7 @@ public sealed record ServiceProgress(
     }
 
     // If an update does not change the work of a task, the task keeps its old version.
-    internal static bool IsCurrent(Service service, ApiTask task) =>
+    internal static bool IsCurrent(Service service, ClusterTask task) =>
         (task.SpecVersion?.Index ?? 0) == (service.SpecVersion?.Index ?? 0)
         || (SpecForm.HasSameWork(task.Spec, service.Spec.Task)
             && Equals(task.Endpoint?.Spec ?? new EndpointSpec(), service.Spec.Endpoint ?? new EndpointSpec()));

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -47,7 +46,7 @@ public sealed record ServiceStory(
     /// <returns>The story.</returns>
     public static ServiceStory Of(
         Service service,
-        IReadOnlyCollection<ApiTask> tasks,
+        IReadOnlyCollection<ClusterTask> tasks,
         IReadOnlyCollection<Node> nodes,
         DateTimeOffset now,
         IReadOnlyCollection<Service>? services = null)
@@ -55,7 +54,7 @@ public sealed record ServiceStory(
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(tasks);
         ArgumentNullException.ThrowIfNull(nodes);
-        ApiTask[] own = [.. tasks.Where(t => t.ServiceId == service.Id && (!service.IsJob() || t.GetRun() == service.GetRun()))];
+        ClusterTask[] own = [.. tasks.Where(t => t.ServiceId == service.Id && (!service.IsJob() || t.GetRun() == service.GetRun()))];
         var explainer = new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now);
         ServiceProgress progress = ServiceProgress.Of(service, own);
         SlotStory[] slots = [.. ServiceFailures.SlotsOf(service, own).Where(SlotExplainer.IsCurrent).Select(explainer.Explain)];
@@ -82,17 +81,17 @@ public sealed record ServiceStory(
     /// <param name="services">All services of the cluster, or null. See <see cref="Of"/>.</param>
     /// <returns>The story.</returns>
     internal static SlotStory OfTask(
-        ApiTask task,
+        ClusterTask task,
         Service? service,
-        IReadOnlyCollection<ApiTask> tasks,
+        IReadOnlyCollection<ClusterTask> tasks,
         IReadOnlyCollection<Node> nodes,
         DateTimeOffset now,
         IReadOnlyCollection<Service>? services = null)
     {
         // Each run of a job has its own story.
-        IEnumerable<ApiTask> slot = tasks.Where(t => service is not null && t.ServiceId == task.ServiceId && t.Slot == task.Slot
+        IEnumerable<ClusterTask> slot = tasks.Where(t => service is not null && t.ServiceId == task.ServiceId && t.Slot == task.Slot
             && t.GetRun() == task.GetRun() && (TaskNaming.HasSlotNumber(t, service) || t.NodeId == task.NodeId));
-        List<ApiTask> known = ServiceFailures.SlotsOf(service, slot).FirstOrDefault() ?? [];
+        List<ClusterTask> known = ServiceFailures.SlotsOf(service, slot).FirstOrDefault() ?? [];
         return new SlotExplainer(service, new NodeExplainer(nodes, tasks, now), new StartExplainer(services, tasks), now)
             .Explain(known.Exists(t => t.Id == task.Id) ? known : [task]);
     }
@@ -111,7 +110,7 @@ public sealed record ServiceStory(
     /// <summary>Gets the first way to solve a problem. Empty if there is none.</summary>
     internal string FindAdvice() => Slots.Select(static s => s.Advice).Prepend(Advice).FirstOrDefault(static a => a.Length > 0) ?? "";
 
-    private static string[] FindNodeProblems(IEnumerable<ApiTask> tasks, IEnumerable<Node> nodes)
+    private static string[] FindNodeProblems(IEnumerable<ClusterTask> tasks, IEnumerable<Node> nodes)
     {
         HashSet<string> used =
         [
@@ -130,7 +129,7 @@ public sealed record ServiceStory(
     }
 
     // An automatic rollback has already restored the previous spec. The service then has no previous spec, so another rollback would fail.
-    private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ApiTask> tasks)
+    private static string GetAdvice(Service service, ServiceProgress progress, IReadOnlyCollection<ClusterTask> tasks)
     {
         string name = progress.Name;
         string output = progress.Phase is ServicePhase.RolledBack or ServicePhase.Paused

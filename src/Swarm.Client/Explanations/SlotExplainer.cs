@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -18,15 +17,15 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     /// <summary>Gets whether a slot is part of the service now. Earlier slots of a service that was scaled down are not.</summary>
     /// <param name="slot">The tasks of the slot, oldest first.</param>
     /// <returns>True if the slot has a task that must run, is stopping, or ended and is not replaced.</returns>
-    public static bool IsCurrent(List<ApiTask> slot) =>
+    public static bool IsCurrent(List<ClusterTask> slot) =>
         slot.Exists(static t => t.DesiredState <= TaskState.Complete || !t.ObservedState().IsTerminal())
         || (ServiceFailures.EndedByItself(slot[^1]) && ServiceFailures.LimitOf(slot) is not null);
 
     /// <summary>Creates the story of a slot.</summary>
     /// <param name="slot">The tasks of the slot, oldest first. At least one.</param>
-    public SlotStory Explain(List<ApiTask> slot)
+    public SlotStory Explain(List<ClusterTask> slot)
     {
-        ApiTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
+        ClusterTask task = slot.FindLast(static t => t.DesiredState <= TaskState.Complete) ?? slot[^1];
         IReadOnlyList<SlotAttempt> attempts = AttemptExplainer.Explain(slot, task, nodes);
         IReadOnlyList<NodeObstacle> obstacles = task.ObservedState() == TaskState.Pending ? nodes.Explain(task) : [];
         (string Problem, string Advice)? blocked = IsReadyToStart(task) ? starts.Find(StartOrder.GetServices(task.Annotations)) : null;
@@ -38,7 +37,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             summary += string.Create(CultureInfo.InvariantCulture, $". It was restarted {restarts} times in a row");
         }
 
-        ApiTask? failed = condition is SlotCondition.Running or SlotCondition.Completed
+        ClusterTask? failed = condition is SlotCondition.Running or SlotCondition.Completed
             ? null
             : slot.FindLast(static t => t.ObservedState() is TaskState.Failed or TaskState.Rejected);
         string advice = obstacles.Count > 0 ? Advice.For(obstacles, nodes.FindMissedConstraints(task, obstacles))
@@ -56,7 +55,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 
     /// <summary>Finds the nodes on which a global service has no task.</summary>
     /// <returns>The nodes with their reasons. Empty if the service is not global.</returns>
-    public IReadOnlyList<NodeObstacle> ExplainMissing(IReadOnlyCollection<ApiTask> tasks)
+    public IReadOnlyList<NodeObstacle> ExplainMissing(IReadOnlyCollection<ClusterTask> tasks)
     {
         if (service?.Spec.ModeCase is not (ServiceSpec.ModeOneofCase.Global or ServiceSpec.ModeOneofCase.GlobalJob))
         {
@@ -71,10 +70,10 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     /// <returns>The advice. Empty if there is none.</returns>
     public string GetAdvice(IReadOnlyList<NodeObstacle> missing) => Advice.For(missing, nodes.FindMissedConstraints(CreateNext(), missing));
 
-    private ApiTask CreateNext() => new() { ServiceId = service!.Id, Spec = service.Spec.Task, Endpoint = service.Endpoint };
+    private ClusterTask CreateNext() => new() { ServiceId = service!.Id, Spec = service.Spec.Task, Endpoint = service.Endpoint };
 
     // With start-first, the old task can have what the new task needs: its place on the node, its port, its resources or its volume.
-    private bool WaitsForOldTask(List<ApiTask> slot, ApiTask task, IReadOnlyList<NodeObstacle> obstacles) =>
+    private bool WaitsForOldTask(List<ClusterTask> slot, ClusterTask task, IReadOnlyList<NodeObstacle> obstacles) =>
         service?.Spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
         && service.UpdateStatus?.State is UpdateStatus.Types.UpdateState.Updating or UpdateStatus.Types.UpdateState.Paused
         && task.ObservedState() == TaskState.Pending
@@ -83,10 +82,10 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             is PlacementReason.MaxReplicasReached or PlacementReason.HostPortInUse or PlacementReason.InsufficientResources));
 
     // Such a task is prepared, and waits only for its start.
-    private static bool IsReadyToStart(ApiTask task) => task.ObservedState() == TaskState.Ready && task.DesiredState < TaskState.Running;
+    private static bool IsReadyToStart(ClusterTask task) => task.ObservedState() == TaskState.Ready && task.DesiredState < TaskState.Running;
 
     private (SlotCondition Condition, string Summary) Describe(
-        List<ApiTask> slot, ApiTask task, IReadOnlyList<NodeObstacle> obstacles, string? blocked)
+        List<ClusterTask> slot, ClusterTask task, IReadOnlyList<NodeObstacle> obstacles, string? blocked)
     {
         string node = nodes.NameOf(task.NodeId);
         TaskState state = task.ObservedState();
@@ -113,7 +112,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         };
     }
 
-    private static (SlotCondition Condition, string Summary) DescribeEnd(List<ApiTask> slot, ApiTask task, string node)
+    private static (SlotCondition Condition, string Summary) DescribeEnd(List<ClusterTask> slot, ClusterTask task, string node)
     {
         string reason = AttemptExplainer.ReasonOf(task) is { Length: > 0 } error ? $": {error}" : "";
         string end = $"{AttemptExplainer.EndOf(task)} on {node}";
@@ -127,7 +126,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             : (SlotCondition.Waiting, $"{end}, and does not have a replacement yet{reason}");
     }
 
-    private string DescribePending(ApiTask task, IReadOnlyList<NodeObstacle> obstacles)
+    private string DescribePending(ClusterTask task, IReadOnlyList<NodeObstacle> obstacles)
     {
         int candidates = task.NodeId.Length > 0 ? 1 : nodes.Nodes.Count;
         return candidates == 0 ? "waits, because the cluster has no nodes"
@@ -138,7 +137,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
             : "waits for a node";
     }
 
-    private string DescribeReady(List<ApiTask> slot, ApiTask task, string node)
+    private string DescribeReady(List<ClusterTask> slot, ClusterTask task, string node)
     {
         string ready = $"is prepared on {node}";
         IReadOnlyList<string> services = StartOrder.GetServices(task.Annotations);
@@ -159,10 +158,10 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
     }
 
     // The node repeats a step after an error that can be temporary.
-    private static string ErrorOf(ApiTask task) =>
+    private static string ErrorOf(ClusterTask task) =>
         (task.Status?.Err ?? "").Replace(NodeProblems.WaitingPrefix, "", StringComparison.Ordinal).TrimEnd('.');
 
-    private static string DescribeStart(ApiTask task, string node) => task.ObservedState() switch
+    private static string DescribeStart(ClusterTask task, string node) => task.ObservedState() switch
     {
         _ when ErrorOf(task) is { Length: > 0 } error => $"does not start on {node} yet, and the node tries again: {error}",
         TaskState.Assigned or TaskState.Accepted => $"is assigned to {node}, which has not started to prepare it",
@@ -174,7 +173,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
         _ => $"starts on {node}",
     };
 
-    private string NameOf(ApiTask task)
+    private string NameOf(ClusterTask task)
     {
         string slot = TaskNaming.HasSlotNumber(task, service)
             ? task.Slot.ToString(CultureInfo.InvariantCulture)
@@ -186,7 +185,7 @@ internal sealed class SlotExplainer(Service? service, NodeExplainer nodes, Start
 /// <summary>Finds out whether a task waits for a service that cannot become ready without a user. Pure.</summary>
 /// <param name="services">All services of the cluster. Null if they are unknown.</param>
 /// <param name="tasks">All tasks of the cluster.</param>
-internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IReadOnlyCollection<ApiTask> tasks)
+internal sealed class StartExplainer(IReadOnlyCollection<Service>? services, IReadOnlyCollection<ClusterTask> tasks)
 {
     /// <summary>Finds the first service that does not become ready.</summary>
     /// <param name="names">The names of the services that must be ready first.</param>

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -20,7 +20,7 @@ public static class TaskReasons
     /// The error of the task. Without an error: the services for which the task waits, or the unusual status message of a task without a
     /// node. Otherwise an empty string.
     /// </returns>
-    public static string Of(ApiTask task)
+    public static string Of(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         if (task.Status is not { } status)
@@ -50,15 +50,15 @@ public static class TaskReasons
     /// <param name="task">The task.</param>
     /// <param name="slot">The tasks of the same slot, in any order. They can include <paramref name="task"/>.</param>
     /// <returns>The error. Empty if the previous task had no error or did other work, because an update replaced it.</returns>
-    public static string OfPrevious(ApiTask task, IEnumerable<ApiTask> slot)
+    public static string OfPrevious(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(slot);
-        ApiTask? previous = slot.Where(t => t.Id != task.Id && CreatedAt(t) <= CreatedAt(task)).MaxBy(CreatedAt);
+        ClusterTask? previous = slot.Where(t => t.Id != task.Id && CreatedAt(t) <= CreatedAt(task)).MaxBy(CreatedAt);
         bool isSameWork = previous is not null && (Equals(previous.SpecVersion, task.SpecVersion) || Equals(previous.Spec, task.Spec));
         return isSameWork ? previous!.Status?.Err ?? "" : "";
     }
 
     /// <summary>Gets the time when a task was created.</summary>
-    internal static DateTimeOffset CreatedAt(ApiTask task) => task.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue;
+    internal static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt?.ToDateTimeOffset() ?? DateTimeOffset.MinValue;
 }

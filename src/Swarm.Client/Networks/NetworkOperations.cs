@@ -16,7 +16,7 @@ public sealed class NetworkOperations : ObjectOperations<Network, Filters>
     }
 
     /// <summary>Creates a network.</summary>
-    /// <param name="spec">The spec of the network, for example from <see cref="Specs.Network.Overlay"/>.</param>
+    /// <param name="spec">The spec of the network, for example from <see cref="Specs.NetworkBuilder.Overlay"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The network can still be created.</param>
     /// <returns>The network as stored.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>

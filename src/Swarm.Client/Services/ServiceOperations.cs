@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using static Swarm.Client.ApiCalls;
-using ApiTask = Swarm.Api.Objects.Task;
 using Filters = Swarm.Api.ListServicesRequest.Types.Filters;
 using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
@@ -16,11 +15,11 @@ namespace Swarm.Client;
 /// </summary>
 public sealed class ServiceOperations : ObjectOperations<Service, Filters>
 {
-    private readonly ObjectOperations<ApiTask, TaskFilters> _tasks;
+    private readonly ObjectOperations<ClusterTask, TaskFilters> _tasks;
     private readonly ServiceWaiter _waiter;
     private readonly ReferenceResolver _references;
 
-    internal ServiceOperations(ApiCalls calls, ObjectOperations<ApiTask, TaskFilters> tasks, TimeProvider time)
+    internal ServiceOperations(ApiCalls calls, ObjectOperations<ClusterTask, TaskFilters> tasks, TimeProvider time)
         : base(calls, ObjectKind.Service)
     {
         _tasks = tasks;
@@ -49,7 +48,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         new(this, await ResolveAsync(reference, cancellationToken));
 
     /// <summary>Creates a service.</summary>
-    /// <param name="spec">The spec of the service, for example from <see cref="Specs.Service.Replicated"/>.</param>
+    /// <param name="spec">The spec of the service, for example from <see cref="Specs.ServiceBuilder.Replicated"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The service can still be created.</param>
     /// <returns>A handle for the new service. Use it to wait until the service runs.</returns>
     /// <exception cref="SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>
@@ -89,7 +88,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     /// </summary>
     /// <param name="id">The id or the name of the service.</param>
     /// <param name="change">
-    /// Creates the new spec from the stored spec, for example with <see cref="Specs.Service.From"/>. It can be called more than once.
+    /// Creates the new spec from the stored spec, for example with <see cref="Specs.ServiceBuilder.From"/>. It can be called more than once.
     /// </param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>A handle for the service with its new spec.</returns>
@@ -249,7 +248,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     public async Task<ServiceProgress> GetProgressAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
-        IReadOnlyList<ApiTask> tasks = await _tasks.ListAsync(new() { ServiceIds = { service.Id } }, cancellationToken);
+        IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(new() { ServiceIds = { service.Id } }, cancellationToken);
         return ServiceProgress.Of(service, tasks);
     }
 
@@ -263,7 +262,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     public async Task<ServiceStory> ExplainAsync(string id, CancellationToken cancellationToken = default)
     {
         Service service = await ResolveAsync(id, cancellationToken);
-        IReadOnlyList<ApiTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<ClusterTask> tasks = await _tasks.ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service>? services = StartOrder.GetServices(service.Spec.Annotations).Count > 0
             ? await ListAsync(cancellationToken: cancellationToken)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using TaskFilters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
@@ -10,7 +10,7 @@ namespace Swarm.Client;
 /// <param name="services">Reads the progress of services.</param>
 /// <param name="tasks">Reads tasks.</param>
 /// <param name="time">The clock.</param>
-internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations<ApiTask, TaskFilters> tasks, TimeProvider time)
+internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations<ClusterTask, TaskFilters> tasks, TimeProvider time)
 {
     // An explanation needs all tasks and nodes of the cluster. So it follows only after some time without a change, and then less and less often.
     private static readonly TimeSpan _firstExplanation = TimeSpan.FromSeconds(10);
@@ -84,7 +84,7 @@ internal sealed class ServiceWaiter(ServiceOperations services, ObjectOperations
         while (true)
         {
             // A task without a node does not run. The cluster deletes it.
-            IReadOnlyList<ApiTask> all = await tasks.ListAsync(new() { ServiceIds = { id } }, cancellationToken);
+            IReadOnlyList<ClusterTask> all = await tasks.ListAsync(new() { ServiceIds = { id } }, cancellationToken);
             if (all.FirstOrDefault(static t => t.NodeId.Length > 0 && !t.ObservedState().IsTerminal()) is not { } running)
             {
                 return;

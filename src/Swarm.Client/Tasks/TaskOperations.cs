@@ -7,13 +7,12 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using static Swarm.Client.ApiCalls;
-using ApiTask = Swarm.Api.Objects.Task;
 using Filters = Swarm.Api.ListTasksRequest.Types.Filters;
 
 namespace Swarm.Client;
 
 /// <summary>Reads and removes tasks, measures them, and starts programs in them. Thread-safe.</summary>
-public sealed class TaskOperations : ObjectOperations<ApiTask, Filters>
+public sealed class TaskOperations : ObjectOperations<ClusterTask, Filters>
 {
     internal TaskOperations(ApiCalls calls)
         : base(calls, ObjectKind.Task)
@@ -39,12 +38,12 @@ public sealed class TaskOperations : ObjectOperations<ApiTask, Filters>
     /// <exception cref="Swarm.Core.SwarmException">No task matches, or more than one, or a call failed.</exception>
     public async Task<SlotStory> ExplainAsync(string reference, CancellationToken cancellationToken = default)
     {
-        ApiTask task = await ResolveAsync(reference, cancellationToken);
+        ClusterTask task = await ResolveAsync(reference, cancellationToken);
         var operations = new ServiceOperations(Calls, this, Calls.Time);
         IReadOnlyList<Service> services = task.ServiceId.Length == 0
             ? []
             : await operations.ListAsync(new() { IdPrefixes = { task.ServiceId } }, cancellationToken);
-        IReadOnlyList<ApiTask> tasks = await ListAsync(cancellationToken: cancellationToken);
+        IReadOnlyList<ClusterTask> tasks = await ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Node> nodes = await new NodeOperations(Calls).ListAsync(cancellationToken: cancellationToken);
         IReadOnlyList<Service>? others = StartOrder.GetServices(task.Annotations).Count > 0
             ? await operations.ListAsync(cancellationToken: cancellationToken)
@@ -114,11 +113,11 @@ public sealed class TaskOperations : ObjectOperations<ApiTask, Filters>
     /// <exception cref="Swarm.Core.SwarmException">
     /// The service or node does not exist, or no manager was reachable for too long.
     /// </exception>
-    public IAsyncEnumerable<ObjectChange<ApiTask>> WatchAsync(
+    public IAsyncEnumerable<ObjectChange<ClusterTask>> WatchAsync(
         string? service = null, string? node = null, ObjectWatchOptions? options = null, CancellationToken cancellationToken = default) =>
         ObjectWatch.WatchAsync(Calls, cancel => FindAsync(service, node, cancel), options, cancellationToken);
 
-    private async Task<WatchScope<ApiTask>> FindAsync(string? service, string? node, CancellationToken cancellationToken)
+    private async Task<WatchScope<ClusterTask>> FindAsync(string? service, string? node, CancellationToken cancellationToken)
     {
         var filters = new Filters();
         var events = new List<SelectBy>();
@@ -136,13 +135,13 @@ public sealed class TaskOperations : ObjectOperations<ApiTask, Filters>
             events.Add(new SelectBy { NodeId = id });
         }
 
-        return new WatchScope<ApiTask>(ObjectKind.Task, events, cancel => ListAsync(filters, cancel));
+        return new WatchScope<ClusterTask>(ObjectKind.Task, events, cancel => ListAsync(filters, cancel));
     }
 
-    private protected override async Task<ApiTask> SendGetAsync(string id, CancellationToken cancellationToken) =>
+    private protected override async Task<ClusterTask> SendGetAsync(string id, CancellationToken cancellationToken) =>
         (await CallAsync(Control.GetTaskAsync(new() { TaskId = id }, cancellationToken: cancellationToken))).Task;
 
-    private protected override async Task<IReadOnlyList<ApiTask>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
+    private protected override async Task<IReadOnlyList<ClusterTask>> SendListAsync(Filters filters, CancellationToken cancellationToken) =>
         (await CallAsync(Control.ListTasksAsync(new() { Filters = filters }, cancellationToken: cancellationToken))).Tasks;
 
     private protected override (RepeatedField<string> Names, RepeatedField<string> IdPrefixes) GetLists(Filters filters) =>

@@ -16,7 +16,7 @@ public sealed class VolumeOperations : ObjectOperations<Volume, Filters>
     }
 
     /// <summary>Creates a volume.</summary>
-    /// <param name="spec">The spec of the volume, for example from <see cref="Specs.Volume.Create"/>.</param>
+    /// <param name="spec">The spec of the volume, for example from <see cref="Specs.VolumeBuilder.Create"/>.</param>
     /// <param name="cancellationToken">Cancels the call. The volume can still be created.</param>
     /// <returns>The volume as stored. The storage plugin creates it after this call.</returns>
     /// <exception cref="Swarm.Core.SwarmException">The spec is not valid, the name is already in use, or the call failed.</exception>

@@ -83,7 +83,7 @@ internal sealed class WatchReader<T>(ApiCalls calls, WatchScope<T> scope, Object
                     Kind = kind.ToString().ToLowerInvariant(), Action = AllActions, Filters = { scope.Filters },
                 }),
             },
-            ResumeFrom = _isListed ? new Api.Objects.Version { Index = _version } : null,
+            ResumeFrom = _isListed ? new ObjectVersion { Index = _version } : null,
         };
         return calls.Watches.Watch(request, cancellationToken: cancellationToken);
     }

@@ -3,7 +3,6 @@ using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core;
 
@@ -70,7 +69,7 @@ public static class JobRuns
     /// <summary>Gets the number of the run that a task belongs to.</summary>
     /// <param name="task">The task of a job.</param>
     /// <returns>The number, from 0.</returns>
-    public static ulong GetRun(this ApiTask task)
+    public static ulong GetRun(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.JobIteration?.Index ?? 0;
@@ -79,7 +78,7 @@ public static class JobRuns
     /// <summary>Gets whether a task has the slot 0 of a replicated job. The tasks of global services also have the slot 0.</summary>
     /// <param name="task">The task.</param>
     /// <returns>True if 0 is the number of its slot.</returns>
-    internal static bool HasFirstSlot(this ApiTask task) => task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
+    internal static bool HasFirstSlot(this ClusterTask task) => task.Slot == 0 && task.Annotations?.Labels.ContainsKey(FirstSlotLabel) == true;
 
     /// <summary>
     /// Gets whether a job has started a run. A scheduled job has not, until its first time. A job from a backup has not, until it is
@@ -110,7 +109,7 @@ public static class JobRuns
     /// <summary>Creates the status of a job that has not started a run.</summary>
     /// <param name="run">The number of its next run. It is only larger than 0 if the previous run is complete.</param>
     /// <returns>The status.</returns>
-    internal static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new Api.Objects.Version { Index = run } };
+    internal static JobStatus CreateWaiting(ulong run) => new() { JobIteration = new ObjectVersion { Index = run } };
 
     /// <summary>Starts the next run of a job.</summary>
     /// <param name="service">The job.</param>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -17,7 +17,7 @@ public static class AttachedContainer
     /// <returns>
     /// The first 12 characters of the id. Empty if the node has not reported the container yet, or if the task belongs to a service.
     /// </returns>
-    public static string GetShortId(ApiTask task)
+    public static string GetShortId(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         if (task.Spec?.Attachment is not { } attachment)
@@ -33,6 +33,6 @@ public static class AttachedContainer
     /// <summary>Describes the container in a message.</summary>
     /// <param name="task">The task that holds the addresses of the container.</param>
     /// <returns>For example <c>container 13f106a1b2c3</c>.</returns>
-    public static string Describe(ApiTask task) =>
+    public static string Describe(ClusterTask task) =>
         GetShortId(task) is { Length: > 0 } id ? $"container {id}" : "container with an unknown id";
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core;
 
@@ -29,10 +28,10 @@ internal static class NodeShutdown
     public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: EndedMessage };
 
     /// <summary>Gets whether a task has ended with the program of its node. Containers and processes continue without this program.</summary>
-    public static bool HasEndedWith(this Node node, ApiTask task) => node.HasEnded() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
+    public static bool HasEndedWith(this Node node, ClusterTask task) => node.HasEnded() && RuntimeNames.Get(task.Spec) == RuntimeNames.InProcess;
 
     /// <summary>Gets whether the managers no longer count on a task of a node: the node is DOWN, or the task has ended with its program.</summary>
-    public static bool HasLost(this Node node, ApiTask task) => node.Status?.State == NodeStatus.Types.State.Down || node.HasEndedWith(task);
+    public static bool HasLost(this Node node, ClusterTask task) => node.Status?.State == NodeStatus.Types.State.Down || node.HasEndedWith(task);
 
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>

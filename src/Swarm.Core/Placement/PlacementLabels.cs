@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -47,12 +47,12 @@ public static class PlacementLabels
     /// <summary>Gets whether the service of a task uses the strategy <see cref="BinPack"/>.</summary>
     /// <param name="task">The task.</param>
     /// <returns>False also for an unknown strategy. It is possible if a manager that does not know the labels created the service.</returns>
-    internal static bool IsBinPacked(ApiTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
+    internal static bool IsBinPacked(ClusterTask task) => LabelValues.Find(task.ServiceAnnotations, Strategy) == BinPack;
 
     /// <summary>Gets the priority of the service of a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The priority; 0 if the label is missing or invalid.</returns>
-    internal static int GetPriority(ApiTask task) =>
+    internal static int GetPriority(ClusterTask task) =>
         LabelValues.Find(task.ServiceAnnotations, Priority) is { } text ? ReadPriority(text) ?? 0 : 0;
 
     private static int? ReadPriority(string text) =>

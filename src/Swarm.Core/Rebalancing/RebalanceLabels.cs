@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -39,7 +39,7 @@ public static class RebalanceLabels
     /// <summary>Gets the id of the running task that a task replaces.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The id. Empty for an ordinary task.</returns>
-    internal static string GetReplaced(ApiTask task) =>
+    internal static string GetReplaced(ClusterTask task) =>
         task.Annotations is { Labels.Count: > 0 } annotations && annotations.Labels.TryGetValue(Replaces, out string? id) ? id : "";
 
     /// <summary>Validates the label of a service.</summary>

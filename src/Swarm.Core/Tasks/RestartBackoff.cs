@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -45,7 +45,7 @@ public static class RestartBackoff
     /// <summary>Gets the number of restarts in a row that led to a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The number. 0 for the first task of a slot, and for a task that replaced a healthy task.</returns>
-    public static int GetRestarts(ApiTask task)
+    public static int GetRestarts(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return LabelValues.Find(task.Annotations, RestartsLabel) is { } text ? LabelValues.ParseNumber(text, int.MaxValue) ?? 0 : 0;
@@ -57,7 +57,7 @@ public static class RestartBackoff
     /// <param name="task">The task.</param>
     /// <param name="now">The current time.</param>
     /// <returns>False also for a task that must not run.</returns>
-    public static bool IsCrashLoop(ApiTask task, DateTimeOffset now)
+    public static bool IsCrashLoop(ClusterTask task, DateTimeOffset now)
     {
         if (GetRestarts(task) < CrashLoopRestarts || task.DesiredState > TaskState.Complete || task.ObservedState() == TaskState.Complete)
         {
@@ -70,7 +70,7 @@ public static class RestartBackoff
     /// <summary>Gets the time from the creation of a replacement task to its start.</summary>
     /// <param name="task">The replacement task.</param>
     /// <returns>The delay; zero or more.</returns>
-    public static TimeSpan GetDelay(ApiTask task)
+    public static TimeSpan GetDelay(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         TimeSpan first = (task.Spec?.Restart?.Delay).OrDefault(SwarmDefaults.RestartDelay);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core;
 
@@ -14,7 +13,7 @@ public static class TaskNaming
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>The name.</returns>
-    public static string Name(ApiTask task)
+    public static string Name(ClusterTask task)
     {
         if (task.Annotations is { Name.Length: > 0 } own)
         {
@@ -32,7 +31,7 @@ public static class TaskNaming
     /// <param name="task">The task.</param>
     /// <param name="service">The service of the task. Null if it is unknown.</param>
     /// <returns>True if <c>Slot</c> is the number of the slot.</returns>
-    public static bool HasSlotNumber(ApiTask task, Service? service)
+    public static bool HasSlotNumber(ClusterTask task, Service? service)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Slot != 0 || service?.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob;

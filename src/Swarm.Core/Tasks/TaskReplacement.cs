@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -14,13 +14,13 @@ internal static class TaskReplacement
     public const string Label = "swarm.ext.v1.until-replacement-ready";
 
     /// <summary>Gets whether a task runs only until its replacement is ready to start.</summary>
-    public static bool IsBeingReplaced(this ApiTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
+    public static bool IsBeingReplaced(this ClusterTask task) => task.Annotations?.Labels.ContainsKey(Label) == true;
 
     /// <summary>Adds or removes the label.</summary>
     /// <param name="task">The task.</param>
     /// <param name="isReplaced">True to add the label.</param>
     /// <returns>A copy of the task. <paramref name="task"/> does not change.</returns>
-    public static ApiTask WithReplacement(this ApiTask task, bool isReplaced)
+    public static ClusterTask WithReplacement(this ClusterTask task, bool isReplaced)
     {
         Annotations before = task.Annotations ?? new Annotations();
         var labels = before.Labels.Where(static l => l.Key != Label).ToList();

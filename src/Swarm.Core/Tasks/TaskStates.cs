@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -17,7 +17,7 @@ public static class TaskStates
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>True while the task uses its resources.</returns>
-    public static bool HoldsResources(this ApiTask task) => !task.ObservedState().IsTerminal();
+    public static bool HoldsResources(this ClusterTask task) => !task.ObservedState().IsTerminal();
 
     /// <summary>
     /// Gets whether a task counts as a running copy of its service: its desired state is at most <see cref="TaskState.Complete"/>, and its
@@ -25,11 +25,11 @@ public static class TaskStates
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>True for an active task.</returns>
-    public static bool IsActive(this ApiTask task) =>
+    public static bool IsActive(this ClusterTask task) =>
         task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal() && !task.IsBeingReplaced();
 
     /// <summary>Gets the observed state of a task. Returns <see cref="TaskState.New"/> if no state was set.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The state.</returns>
-    public static TaskState ObservedState(this ApiTask task) => task.Status?.State ?? TaskState.New;
+    public static TaskState ObservedState(this ClusterTask task) => task.Status?.State ?? TaskState.New;
 }

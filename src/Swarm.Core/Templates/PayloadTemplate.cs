@@ -3,7 +3,6 @@ using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Core;
 
@@ -26,7 +25,7 @@ public sealed class PayloadTemplate
     /// <param name="getSecret">Gets a secret of the task by id.</param>
     /// <param name="getConfig">Gets a config of the task by id.</param>
     public PayloadTemplate(
-        ApiTask task,
+        ClusterTask task,
         IEnumerable<string> environment,
         NodeDescription? node,
         Func<string, Secret> getSecret,
@@ -41,7 +40,7 @@ public sealed class PayloadTemplate
     }
 
     private PayloadTemplate(
-        ApiTask? task,
+        ClusterTask? task,
         NodeDescription? node,
         Func<string, ByteString> secret,
         Func<string, ByteString> config,
@@ -68,7 +67,7 @@ public sealed class PayloadTemplate
     /// <param name="getConfig">Gets a config of the task by id.</param>
     /// <returns>The template context.</returns>
     internal static TaskTemplate ForVariables(
-        ApiTask task, NodeDescription? node, Func<string, Secret> getSecret, Func<string, Config> getConfig) => new(task, node)
+        ClusterTask task, NodeDescription? node, Func<string, Secret> getSecret, Func<string, Config> getConfig) => new(task, node)
     {
         Functions = new Dictionary<string, Func<string, string>>(StringComparer.Ordinal)
         {
@@ -101,7 +100,7 @@ public sealed class PayloadTemplate
         ? throw new FormatException("an environment variable cannot contain binary data")
         : data.ToStringUtf8().TrimEnd('\n', '\r');
 
-    private static ByteString SecretAt(ApiTask task, string target, Func<string, Secret> getSecret)
+    private static ByteString SecretAt(ClusterTask task, string target, Func<string, Secret> getSecret)
     {
         IEnumerable<string> ids = task.Spec?.Container is { } container
             ? container.Secrets.Where(reference => reference.File?.Name == target).Select(static reference => reference.SecretId)
@@ -109,7 +108,7 @@ public sealed class PayloadTemplate
         return getSecret(ids.FirstOrDefault() ?? throw new FormatException($"the task has no secret with target '{target}'")).Spec.Data;
     }
 
-    private static ByteString ConfigAt(ApiTask task, string target, Func<string, Config> getConfig)
+    private static ByteString ConfigAt(ClusterTask task, string target, Func<string, Config> getConfig)
     {
         IEnumerable<string> ids = task.Spec?.Container is { } container
             ? container.Configs.Where(reference => reference.File?.Name == target).Select(static reference => reference.ConfigId)
@@ -117,7 +116,7 @@ public sealed class PayloadTemplate
         return getConfig(ids.FirstOrDefault() ?? throw new FormatException($"the task has no config with target '{target}'")).Spec.Data;
     }
 
-    private static IEnumerable<string> References(ApiTask task, ResourceType type) =>
+    private static IEnumerable<string> References(ClusterTask task, ResourceType type) =>
         (task.Spec?.ResourceReferences ?? [])
         .Where(reference => reference.ResourceType == type)
         .Select(static reference => reference.ResourceId);

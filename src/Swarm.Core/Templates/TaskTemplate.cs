@@ -2,7 +2,7 @@
 using System.Globalization;
 using System.Text;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -20,13 +20,13 @@ namespace Swarm.Core;
 /// </summary>
 public sealed class TaskTemplate : GoTemplate
 {
-    private readonly ApiTask? _task;
+    private readonly ClusterTask? _task;
     private readonly NodeDescription? _node;
 
     /// <summary>Creates a template context.</summary>
     /// <param name="task">The task. Null checks templates without a task: all fields are empty, and all labels exist.</param>
     /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-    public TaskTemplate(ApiTask? task, NodeDescription? node) => (_task, _node) = (task, node);
+    public TaskTemplate(ClusterTask? task, NodeDescription? node) => (_task, _node) = (task, node);
 
     /// <summary>
     /// Additional functions with one argument, by name. Templates in secrets and configs use the functions secret, config and env.

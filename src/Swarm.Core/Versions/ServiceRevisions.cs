@@ -98,7 +98,7 @@ internal static class ServiceRevisions
             : spec;
     }
 
-    private static void AddIfMissing(List<ServiceRevision> all, ServiceSpec? spec, Api.Objects.Version? version)
+    private static void AddIfMissing(List<ServiceRevision> all, ServiceSpec? spec, ObjectVersion? version)
     {
         ulong index = version?.Index ?? 0;
         if (Redact(spec) is not { } redacted || Find(all, redacted, index) is not null)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core;
 
@@ -39,7 +39,7 @@ public static class TaskVolumes
     /// <summary>Gets the volumes that the scheduler selected for a task.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The volumes. Empty if the task needs none or has no node yet.</returns>
-    internal static IReadOnlyList<VolumeAttachment> GetVolumes(this ApiTask task)
+    internal static IReadOnlyList<VolumeAttachment> GetVolumes(this ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Volumes.Count > 0 ? task.Volumes
@@ -50,7 +50,7 @@ public static class TaskVolumes
     /// <param name="task">The task. It does not change.</param>
     /// <param name="volumes">The volumes, in the order of <see cref="GetRequests"/>.</param>
     /// <returns>The copy.</returns>
-    internal static ApiTask WithSelectedVolumes(this ApiTask task, IReadOnlyList<VolumeAttachment> volumes)
+    internal static ClusterTask WithSelectedVolumes(this ClusterTask task, IReadOnlyList<VolumeAttachment> volumes)
     {
         if (task.Spec?.RuntimeCase == TaskSpec.RuntimeOneofCase.Container)
         {

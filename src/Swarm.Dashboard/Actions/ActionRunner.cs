@@ -8,7 +8,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Rpc;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Actions;
 
@@ -131,7 +130,7 @@ internal sealed record PlannedAction(ActionPreview Preview, IMessage Request, st
 
 /// <summary>The state of the cluster from which a preview is created. Immutable.</summary>
 internal sealed record ClusterSnapshot(
-    IReadOnlyList<Node> Nodes, IReadOnlyList<Service> Services, IReadOnlyList<ApiTask> Tasks, DateTimeOffset Now)
+    IReadOnlyList<Node> Nodes, IReadOnlyList<Service> Services, IReadOnlyList<ClusterTask> Tasks, DateTimeOffset Now)
 {
     /// <summary>Reads the state.</summary>
     /// <param name="client">Calls the managers.</param>

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Dashboard.Actions;
@@ -133,7 +132,7 @@ internal sealed class DrainEffects(Node node, ClusterSnapshot state)
     /// <summary>Adds the effects and the risks.</summary>
     public void Add(List<string> effects, List<string> warnings)
     {
-        ILookup<string, ApiTask> tasks = state.Tasks.Where(t => t.NodeId == node.Id && t.IsActive()).ToLookup(static t => t.ServiceId);
+        ILookup<string, ClusterTask> tasks = state.Tasks.Where(t => t.NodeId == node.Id && t.IsActive()).ToLookup(static t => t.ServiceId);
         Service[] services = [.. state.Services.Where(s => tasks.Contains(s.Id)).OrderBy(ServiceRows.NameOf, StringComparer.Ordinal)];
         Service[] moved = [.. services.Where(static s => !IsGlobal(s))];
         if (services.Length == 0)
@@ -165,7 +164,7 @@ internal sealed class DrainEffects(Node node, ClusterSnapshot state)
 
     // Adds the services that have no task afterwards to the last list.
     private void AddMoves(
-        Service[] services, ILookup<string, ApiTask> tasks, List<string> effects, List<string> warnings, List<Service> stopped)
+        Service[] services, ILookup<string, ClusterTask> tasks, List<string> effects, List<string> warnings, List<Service> stopped)
     {
         int count = services.Sum(s => tasks[s.Id].Count());
         if (count == 0)

@@ -3,8 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Dashboard.Rows;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Dashboard.Actions;
 
@@ -19,7 +17,7 @@ internal sealed class PlacementForecast
 
     private readonly TaskPlacer _placer;
     private readonly Dictionary<string, string> _names;
-    private readonly IReadOnlyCollection<ApiTask> _tasks;
+    private readonly IReadOnlyCollection<ClusterTask> _tasks;
     private readonly DateTimeOffset _now;
     private int _created;
 
@@ -38,7 +36,7 @@ internal sealed class PlacementForecast
             set.AddOrUpdateNode(node);
         }
 
-        foreach (ApiTask task in state.Tasks)
+        foreach (ClusterTask task in state.Tasks)
         {
             set.AddOrUpdateTask(task, _now);
         }
@@ -47,10 +45,10 @@ internal sealed class PlacementForecast
     }
 
     /// <summary>Stops all tasks of a node, and prevents new tasks there.</summary>
-    public void Drain(Node node, IEnumerable<ApiTask> tasks)
+    public void Drain(Node node, IEnumerable<ClusterTask> tasks)
     {
         _placer.Nodes.AddOrUpdateNode(node.WithSpec((node.Spec ?? new NodeSpec()).WithAvailability(NodeSpec.Types.Availability.Drain)));
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             _placer.Nodes.RemoveTask(task.Id);
         }
@@ -60,7 +58,7 @@ internal sealed class PlacementForecast
     /// <returns>The reason. Empty if a node can run a task.</returns>
     public string FindObstacle(Service service)
     {
-        foreach (ApiTask old in _tasks.Where(t => t.ServiceId == service.Id))
+        foreach (ClusterTask old in _tasks.Where(t => t.ServiceId == service.Id))
         {
             _placer.Nodes.RemoveTask(old.Id);
         }
@@ -74,14 +72,14 @@ internal sealed class PlacementForecast
     /// <returns>The names of the nodes, one for each task that gets a node, and the reason why the other tasks get none.</returns>
     public (IReadOnlyList<string> Nodes, string Reason) Place(Service service, int count)
     {
-        ApiTask[] tasks = [.. Enumerable.Range(0, count).Select(_ => Create(service))];
+        ClusterTask[] tasks = [.. Enumerable.Range(0, count).Select(_ => Create(service))];
         IReadOnlyList<PlacementDecision> decisions = _placer.Place(tasks, _now);
         return (
             [.. decisions.Where(static d => d.Failure is null).Select(d => _names.GetValueOrDefault(d.NodeId, d.NodeId))],
             decisions.FirstOrDefault(static d => d.Failure is not null)?.Failure?.Text ?? "");
     }
 
-    private ApiTask Create(Service service) => new()
+    private ClusterTask Create(Service service) => new()
     {
         // The placer only needs different ids.
         Id = $"new-{++_created}",
@@ -91,6 +89,6 @@ internal sealed class PlacementForecast
         ServiceAnnotations = service.Spec.Annotations,
         Endpoint = service.Endpoint,
         DesiredState = TaskState.Running,
-        Status = new TaskStatus { State = TaskState.Pending },
+        Status = new ClusterTaskStatus { State = TaskState.Pending },
     };
 }

@@ -10,7 +10,6 @@ using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Rows;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Logs;
 
@@ -169,7 +168,7 @@ internal sealed class LogNames(SwarmClient client)
     {
         try
         {
-            ApiTask task = await client.Tasks.GetAsync(id, cancellationToken);
+            ClusterTask task = await client.Tasks.GetAsync(id, cancellationToken);
             string service = task.ServiceAnnotations?.Name ?? "";
             return service.Length == 0 ? TaskNaming.Name(task)
                 : task.Slot == 0 ? $"{service}.{node}"

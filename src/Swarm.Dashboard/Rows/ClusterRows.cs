@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Rows;
 
@@ -40,7 +39,7 @@ internal sealed class ClusterRows : IClusterCopy
             case Service service:
                 GetGroup(service.Id).Service = service;
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 GetGroup(task.ServiceId).Tasks[task.Id] = task;
                 break;
         }
@@ -59,7 +58,7 @@ internal sealed class ClusterRows : IClusterCopy
             case Service:
                 GetGroup(o.Id).Service = null;
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 GetGroup(task.ServiceId).Tasks.Remove(o.Id);
                 break;
         }
@@ -211,7 +210,7 @@ internal sealed class ServiceGroup
     public Service? Service { get; set; }
 
     /// <summary>Gets the tasks by id, also those that have ended.</summary>
-    public Dictionary<string, ApiTask> Tasks { get; } = new(StringComparer.Ordinal);
+    public Dictionary<string, ClusterTask> Tasks { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Gets or sets the ids of the rows that this group has now.</summary>
     public HashSet<string> Rows { get; set; } = [];
@@ -223,25 +222,25 @@ internal static class TaskRows
     /// <summary>Creates the rows of the current tasks of a service. Earlier tasks of a slot have no row.</summary>
     /// <param name="service">The service. Null if it was removed, or if the tasks have no service.</param>
     /// <param name="tasks">All tasks of the service.</param>
-    public static IEnumerable<TaskRow> Create(Service? service, IReadOnlyCollection<ApiTask> tasks)
+    public static IEnumerable<TaskRow> Create(Service? service, IReadOnlyCollection<ClusterTask> tasks)
     {
-        foreach (IGrouping<(ulong, string), ApiTask> group in tasks.GroupBy(t => SlotOf(t, service)))
+        foreach (IGrouping<(ulong, string), ClusterTask> group in tasks.GroupBy(t => SlotOf(t, service)))
         {
-            ApiTask[] slot = [.. group];
-            ApiTask[] current = [.. slot.Where(IsCurrent)];
+            ClusterTask[] slot = [.. group];
+            ClusterTask[] current = [.. slot.Where(IsCurrent)];
             if (current.Length == 0 && FindFinal(service, slot) is { } final)
             {
                 current = [final];
             }
 
-            foreach (ApiTask task in current)
+            foreach (ClusterTask task in current)
             {
                 yield return Create(task, slot);
             }
         }
     }
 
-    private static TaskRow Create(ApiTask task, ApiTask[] slot) => new(task.Id, Texts.Of(task.ObservedState()))
+    private static TaskRow Create(ClusterTask task, ClusterTask[] slot) => new(task.Id, Texts.Of(task.ObservedState()))
     {
         Service = Texts.OrNull(task.ServiceId),
         Node = Texts.OrNull(task.NodeId),
@@ -253,16 +252,16 @@ internal static class TaskRows
     };
 
     // In a global service, each node is a slot. Each task without a service is alone.
-    private static (ulong, string) SlotOf(ApiTask task, Service? service) =>
+    private static (ulong, string) SlotOf(ClusterTask task, Service? service) =>
         (task.Slot, task.ServiceId.Length == 0 ? task.Id : TaskNaming.HasSlotNumber(task, service) ? "" : task.NodeId);
 
-    private static bool IsCurrent(ApiTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
+    private static bool IsCurrent(ClusterTask task) => task.DesiredState <= TaskState.Complete || !task.ObservedState().IsTerminal();
 
     // The restart policy can prevent a replacement. Then the slot stays without a current task. A slot above the number of replicas is no
     // longer needed, and a task of an earlier run of a job is history.
-    private static ApiTask? FindFinal(Service? service, ApiTask[] slot)
+    private static ClusterTask? FindFinal(Service? service, ClusterTask[] slot)
     {
-        ApiTask newest = slot.MaxBy(static t => (t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue, t.Id))!;
+        ClusterTask newest = slot.MaxBy(static t => (t.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue, t.Id))!;
         bool endedByItself = newest.ObservedState() is TaskState.Complete or TaskState.Failed or TaskState.Rejected;
         return service is not null && endedByItself && newest.DesiredState < TaskState.Remove
             && !(newest.Slot > service.Spec.Replicated?.Replicas) && (!service.IsJob() || newest.GetRun() == service.GetRun())
@@ -271,7 +270,7 @@ internal static class TaskRows
     }
 
     // If tasks fail again and again, the current task is always new and has no error.
-    private static string ReasonOf(ApiTask task, ApiTask[] slot)
+    private static string ReasonOf(ClusterTask task, ClusterTask[] slot)
     {
         string own = TaskReasons.Of(task);
         return own.Length > 0 || task.ObservedState() >= TaskState.Running || task.DesiredState > TaskState.Complete

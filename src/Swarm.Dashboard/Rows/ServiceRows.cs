@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Dashboard.Rows;
@@ -13,7 +12,7 @@ namespace Swarm.Dashboard.Rows;
 /// <summary>Creates the rows of services. Pure.</summary>
 internal static class ServiceRows
 {
-    public static ServiceRow Create(Service service, IReadOnlyCollection<ApiTask> tasks)
+    public static ServiceRow Create(Service service, IReadOnlyCollection<ClusterTask> tasks)
     {
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
         return new ServiceRow(

@@ -80,7 +80,7 @@ internal sealed class ClusterRoutes(ClusterAccess cluster, ClusterMembership mem
         var update = new UpdateClusterRequest
         {
             ClusterId = stored.Id,
-            ClusterVersion = new Api.Objects.Version { Index = version },
+            ClusterVersion = new ObjectVersion { Index = version },
             Spec = ClusterMapping.FromDocker(spec, stored.Spec ?? new ClusterSpec()),
             Rotation = rotation,
         };

@@ -13,7 +13,6 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.Manager;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Logs;
 
@@ -42,7 +41,7 @@ internal sealed class LogRoutes(ClusterAccess cluster)
     private async Task ReadTaskAsync(EngineRequest request)
     {
         LogQuery query = LogQuery.Read(request);
-        ApiTask task = await cluster.FindAsync<ApiTask>(request, "task");
+        ClusterTask task = await cluster.FindAsync<ClusterTask>(request, "task");
         await SendAsync(request, query, new LogSelector { TaskIds = { task.Id } }, task.Spec?.Container?.Tty == true);
     }
 
@@ -170,9 +169,9 @@ internal sealed class LogContexts(Func<IStoreReader> getState, LogSelector selec
         }
 
         IStoreReader state = getState();
-        ApiTask[] tasks =
-            [.. selector.ServiceIds.SelectMany(state.TasksByService), .. selector.TaskIds.Select(state.Get<ApiTask>).OfType<ApiTask>()];
-        ApiTask? task = Array.Find(tasks, t => t.NodeId == nodeId) ?? tasks.FirstOrDefault();
+        ClusterTask[] tasks =
+            [.. selector.ServiceIds.SelectMany(state.TasksByService), .. selector.TaskIds.Select(state.Get<ClusterTask>).OfType<ClusterTask>()];
+        ClusterTask? task = Array.Find(tasks, t => t.NodeId == nodeId) ?? tasks.FirstOrDefault();
         return task is null
             ? _last ?? new LogContext()
             : new LogContext { TaskId = task.Id, ServiceId = task.ServiceId, NodeId = nodeId.Length > 0 ? nodeId : task.NodeId };

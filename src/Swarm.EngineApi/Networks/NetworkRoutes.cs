@@ -13,7 +13,6 @@ using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Networks;
 
@@ -353,7 +352,7 @@ internal static class NetworkMembers
 
     private static IEnumerable<DockerNetworkTask> GetTasks(IStoreReader state, string serviceId, string networkId)
     {
-        foreach (ApiTask task in state.TasksByService(serviceId).Where(static t => t.ObservedState() == TaskState.Running))
+        foreach (ClusterTask task in state.TasksByService(serviceId).Where(static t => t.ObservedState() == TaskState.Running))
         {
             if (task.Networks.FirstOrDefault(a => a.Network?.Id == networkId) is { } attachment)
             {

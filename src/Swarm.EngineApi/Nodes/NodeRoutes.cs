@@ -7,7 +7,6 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 using Membership = Swarm.Api.NodeSpec.Types.Membership;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Nodes;
 
@@ -63,7 +62,7 @@ internal sealed class NodeRoutes(ClusterAccess cluster, NodeList list, ReadNodeS
     private async Task UpdateAsync(EngineRequest request)
     {
         DockerNodeSpec sent = await request.ReadAsync<DockerNodeSpec>();
-        var version = new Version { Index = request.ObjectVersion(Kind) };
+        var version = new ObjectVersion { Index = request.ObjectVersion(Kind) };
         NodeSpec spec = NodeMapping.ToSpec(sent);
         Node node = await cluster.FindAsync<Node>(request, Kind);
         spec.Membership = node.Spec?.Membership ?? Membership.Accepted;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Objects;
 
@@ -60,7 +60,7 @@ internal static class ClusterObjects
     private static IEnumerable<T> FindByName<T>(IStoreReader state, string name)
         where T : class, IStoreObject
     {
-        if (typeof(T) != typeof(ApiTask))
+        if (typeof(T) != typeof(ClusterTask))
         {
             return state.ByNamePrefix<T>(name)
                 .TakeWhile(o => ObjectNaming.GetName(o).Equals(name, StringComparison.OrdinalIgnoreCase))

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Store;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Secrets;
 
@@ -22,7 +21,7 @@ internal sealed class ConfigRoutes(ClusterAccess cluster) : DataRoutes<Config, D
     protected override async Task<string> CreateAsync(DockerConfigSpec sent, Annotations annotations, CancellationToken aborted) =>
         (await Cluster.Control.CreateConfigAsync(new() { Spec = ToSpec(sent, annotations) }, cancellationToken: aborted)).Config.Id;
 
-    protected override Task UpdateAsync(string id, Version version, DockerConfigSpec sent, Annotations annotations, CancellationToken aborted) =>
+    protected override Task UpdateAsync(string id, ObjectVersion version, DockerConfigSpec sent, Annotations annotations, CancellationToken aborted) =>
         Cluster.Control.UpdateConfigAsync(
             new() { ConfigId = id, ConfigVersion = version, Spec = ToSpec(sent, annotations) }, cancellationToken: aborted).ResponseAsync;
 

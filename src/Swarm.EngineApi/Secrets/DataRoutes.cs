@@ -3,11 +3,11 @@ using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Store;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Secrets;
 
@@ -37,7 +37,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
 
     protected abstract Task<string> CreateAsync(TSpec sent, Annotations annotations, CancellationToken aborted);
 
-    protected abstract Task UpdateAsync(string id, Version version, TSpec sent, Annotations annotations, CancellationToken aborted);
+    protected abstract Task UpdateAsync(string id, ObjectVersion version, TSpec sent, Annotations annotations, CancellationToken aborted);
 
     protected abstract Task RemoveAsync(string id, CancellationToken aborted);
 
@@ -87,7 +87,7 @@ internal abstract class DataRoutes<T, TSpec>(ClusterAccess cluster, string kind,
     private async Task UpdateAsync(EngineRequest request)
     {
         TSpec sent = await request.ReadAsync<TSpec>();
-        var version = new Version { Index = request.ObjectVersion(kind) };
+        var version = new ObjectVersion { Index = request.ObjectVersion(kind) };
         IStoreReader state = await cluster.ReadAsync(request);
         T stored = VersionNames.Find<T>(state, kind, request.Path("id"));
         Annotations? current = VersionNames.GetAnnotations(stored);

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Store;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Secrets;
 
@@ -22,7 +21,7 @@ internal sealed class SecretRoutes(ClusterAccess cluster) : DataRoutes<Secret, D
     protected override async Task<string> CreateAsync(DockerSecretSpec sent, Annotations annotations, CancellationToken aborted) =>
         (await Cluster.Control.CreateSecretAsync(new() { Spec = ToSpec(sent, annotations) }, cancellationToken: aborted)).Secret.Id;
 
-    protected override Task UpdateAsync(string id, Version version, DockerSecretSpec sent, Annotations annotations, CancellationToken aborted) =>
+    protected override Task UpdateAsync(string id, ObjectVersion version, DockerSecretSpec sent, Annotations annotations, CancellationToken aborted) =>
         Cluster.Control.UpdateSecretAsync(
             new() { SecretId = id, SecretVersion = version, Spec = ToSpec(sent, annotations) }, cancellationToken: aborted).ResponseAsync;
 

@@ -12,12 +12,10 @@ using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Secrets;
 using Swarm.EngineApi.Services.Specs;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Mode = Swarm.Api.ServiceSpec.ModeOneofCase;
 using PullOptions = Swarm.Api.ContainerSpec.Types.PullOptions;
 using Rollback = Swarm.Api.UpdateServiceRequest.Types.Rollback;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Services;
 
@@ -85,7 +83,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     }
 
     // The docker command shows only the message of an update. The message of a failed update contains the id of a task.
-    private static string FindReason(Service service, ApiTask[] tasks) =>
+    private static string FindReason(Service service, ClusterTask[] tasks) =>
         Array.Find(tasks, t => service.UpdateStatus.Message.Contains(t.Id, StringComparison.Ordinal)) is { } failed ? TaskReasons.Of(failed)
             : service.UpdateStatus.State == UpdateState.Updating ? ServiceProgress.Of(service, tasks).Reason
             : "";
@@ -110,7 +108,7 @@ internal sealed class ServiceRoutes(ClusterAccess cluster, INodeEngine engine, I
     private async Task UpdateAsync(EngineRequest request)
     {
         DockerServiceSpec sent = await request.ReadAsync<DockerServiceSpec>();
-        var version = new Version { Index = request.ObjectVersion(Kind) };
+        var version = new ObjectVersion { Index = request.ObjectVersion(Kind) };
         StoreView state = await cluster.ReadAsync(request);
         await ResolveNetworksAsync(request, state, sent);
 

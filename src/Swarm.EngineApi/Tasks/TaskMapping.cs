@@ -7,8 +7,6 @@ using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Objects;
 using Swarm.EngineApi.Services.Specs;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.EngineApi.Tasks;
 
@@ -18,7 +16,7 @@ internal static class TaskMapping
     /// <summary>Converts a task.</summary>
     /// <param name="task">The stored task.</param>
     /// <param name="slot">The tasks of its slot. They show why the previous task failed. Empty: only the reason of the task itself.</param>
-    public static DockerTask ToDocker(ApiTask task, params IEnumerable<ApiTask> slot) => new DockerTask
+    public static DockerTask ToDocker(ClusterTask task, params IEnumerable<ClusterTask> slot) => new DockerTask
     {
         Name = task.Annotations?.Name ?? "",
         Labels = ObjectMapping.GetUserLabels(task.Annotations?.Labels),
@@ -26,7 +24,7 @@ internal static class TaskMapping
         ServiceId = task.ServiceId,
         Slot = (long)task.Slot,
         NodeId = task.NodeId,
-        Status = ToDocker(task.Status ?? new TaskStatus(), GetError(task, slot)),
+        Status = ToDocker(task.Status ?? new ClusterTaskStatus(), GetError(task, slot)),
         DesiredState = EnumText.Write(task.DesiredState),
         NetworksAttachments = [.. task.Networks.Select(AttachmentMapping.ToDocker)],
         GenericResources = ResourceMapping.ToDocker(task.AssignedGenericResources),
@@ -35,7 +33,7 @@ internal static class TaskMapping
             new DockerVolumeAttachment { Id = v.Id, Source = v.Source, Target = v.Target })],
     }.WithIdAndTimes(task);
 
-    private static DockerTaskStatus ToDocker(TaskStatus status, string error) => new()
+    private static DockerTaskStatus ToDocker(ClusterTaskStatus status, string error) => new()
     {
         Timestamp = GoTime.FormatStored(status.Timestamp),
         State = EnumText.Write(status.State),
@@ -48,7 +46,7 @@ internal static class TaskMapping
     };
 
     // The docker command shows no other text of a task. Tools compare Docker's words for an unhealthy container.
-    private static string GetError(ApiTask task, IEnumerable<ApiTask> slot)
+    private static string GetError(ClusterTask task, IEnumerable<ClusterTask> slot)
     {
         string reason = TaskReasons.Of(task);
         return reason.StartsWith("unhealthy container", StringComparison.Ordinal) ? "dockerexec: " + reason

@@ -7,7 +7,6 @@ using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Tasks;
 
@@ -21,7 +20,7 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
     }
 
     private async Task GetAsync(EngineRequest request) => await request.WriteAsync(
-        TaskMapping.ToDocker(await cluster.FindAsync<ApiTask>(request, "task")));
+        TaskMapping.ToDocker(await cluster.FindAsync<ClusterTask>(request, "task")));
 
     // Each docker command that waits for a service requests the tasks of this service five times per second.
     private async Task ListAsync(EngineRequest request)
@@ -34,7 +33,7 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
 
         // The docker command sends this filter while it waits for a service, and then shows only the newest task of each slot.
         bool mustBeUpToDate = filters["_up-to-date"].Count > 0;
-        ILookup<object, ApiTask>? slots = mustBeUpToDate ? GetCandidates(state, services, nodes).ToLookup(GetSlot) : null;
+        ILookup<object, ClusterTask>? slots = mustBeUpToDate ? GetCandidates(state, services, nodes).ToLookup(GetSlot) : null;
         List<DockerTask> tasks =
         [
             .. ClusterObjects.InOrder(GetCandidates(state, services, nodes))
@@ -52,18 +51,18 @@ internal sealed class TaskRoutes(ClusterAccess cluster)
     }
 
     // 'docker stack rm' waits until the tasks of its services have ended. A node that is down cannot report this.
-    private static bool IsAbandoned(IStoreReader state, ApiTask task) =>
+    private static bool IsAbandoned(IStoreReader state, ClusterTask task) =>
         task is { DesiredState: TaskState.Remove, ServiceId.Length: > 0 } && state.Get<Service>(task.ServiceId) is null
         && state.Get<Node>(task.NodeId)?.Status?.State == NodeStatus.Types.State.Down;
 
     // In a global service, each node is a slot.
-    private static object GetSlot(ApiTask task) => (task.ServiceId, task.Slot, task.Slot == 0 ? task.NodeId : "");
+    private static object GetSlot(ClusterTask task) => (task.ServiceId, task.Slot, task.Slot == 0 ? task.NodeId : "");
 
-    private static IEnumerable<ApiTask> GetCandidates(IStoreReader state, string[] services, string[] nodes) =>
+    private static IEnumerable<ClusterTask> GetCandidates(IStoreReader state, string[] services, string[] nodes) =>
         services.Length > 0 ? services.Distinct().SelectMany(state.TasksByService)
             : nodes.Length > 0 ? nodes.Distinct().SelectMany(state.TasksByNode)
-            : state.All<ApiTask>();
+            : state.All<ClusterTask>();
 
-    private static bool IsUpToDate(IStoreReader state, ApiTask task) =>
+    private static bool IsUpToDate(IStoreReader state, ClusterTask task) =>
         state.Get<Service>(task.ServiceId) is { } service && TaskFreshness.IsUpToDate(task, service, state.Get<Node>(task.NodeId));
 }

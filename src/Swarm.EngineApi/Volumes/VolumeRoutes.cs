@@ -8,7 +8,6 @@ using Swarm.EngineApi.Forwarding;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Objects;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Volumes;
 
@@ -94,7 +93,7 @@ internal sealed class VolumeRoutes(ClusterAccess cluster, INodeEngine engine)
             throw EngineApiException.Unavailable("volume update only valid for cluster volumes, but swarm is unavailable");
         }
 
-        var version = new Version { Index = request.ObjectVersion("swarm object") };
+        var version = new ObjectVersion { Index = request.ObjectVersion("swarm object") };
         DockerVolumeUpdate sent = await request.ReadAsync<DockerVolumeUpdate>();
         Volume volume = ClusterObjects.Find<Volume>(await cluster.ReadAsync(request), Kind, request.Path("name"));
         VolumeSpec spec = volume.Spec.ShallowCopy();

@@ -6,9 +6,9 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting.Secrets;
 
@@ -28,7 +28,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
     public static IReadOnlyList<string> DockerFolders { get; } =
         ["/run/docker/plugins", "/etc/docker/plugins", "/usr/lib/docker/plugins"];
 
-    public async Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken)
+    public async Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken)
     {
         string name = secret.Driver?.Name ?? "";
         using HttpClient client = Connect(FindAddress(name));
@@ -142,7 +142,7 @@ internal sealed class SecretPlugins(IReadOnlyList<string> folders) : ISecretDriv
 /// <param name="plugins">Searches for all other drivers.</param>
 internal sealed class SecretDrivers(IReadOnlyDictionary<string, ISecretDriver> own, SecretPlugins plugins) : ISecretDriver
 {
-    public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken)
+    public Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken)
     {
         string name = secret.Driver?.Name ?? "";
         return own.TryGetValue(name, out ISecretDriver? driver)
@@ -179,7 +179,7 @@ internal sealed record SecretPluginRequest
 
     public SecretPluginEndpoint? ServiceEndpointSpec { get; init; }
 
-    public static SecretPluginRequest Of(SecretSpec secret, ApiTask task) => new()
+    public static SecretPluginRequest Of(SecretSpec secret, ClusterTask task) => new()
     {
         SecretName = secret.Annotations?.Name,
         SecretLabels = secret.Annotations?.Labels,

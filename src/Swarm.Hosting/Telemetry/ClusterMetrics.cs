@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using UpdateState = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Hosting;
@@ -50,7 +49,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         meter.CreateObservableGauge(
             "swarm.cluster.updates", () => OfState("state", CountUpdates), "{service}", "Services with an incomplete update, by its state");
         meter.CreateObservableGauge(
-            "swarm.cluster.tasks", () => OfState("state", static s => s.All<ApiTask>().CountBy(static t => t.Status?.State ?? default)),
+            "swarm.cluster.tasks", () => OfState("state", static s => s.All<ClusterTask>().CountBy(static t => t.Status?.State ?? default)),
             "{task}", "Tasks by state");
         meter.CreateObservableGauge(
             "swarm.cluster.tasks.pending", () => OfState("reason", CountPending), "{task}",
@@ -70,7 +69,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         : [];
 
     private static IEnumerable<KeyValuePair<string, int>> CountPending(StoreView state) =>
-        state.All<ApiTask>().Select(PendingReason.MainOf).Where(static r => r.Length > 0).CountBy(static r => r);
+        state.All<ClusterTask>().Select(PendingReason.MainOf).Where(static r => r.Length > 0).CountBy(static r => r);
 
     private static IEnumerable<KeyValuePair<string, int>> CountUpdates(StoreView state) => state.All<Service>()
         .Select(static s => s.UpdateStatus?.State switch
@@ -94,14 +93,14 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
         new("resource", state.Count<Resource>()),
         new("secret", state.Count<Secret>()),
         new("service", state.Count<Service>()),
-        new("task", state.Count<ApiTask>()),
+        new("task", state.Count<ClusterTask>()),
         new("volume", state.Count<Volume>()),
     ];
 
     private long CountCrashing(StoreView state)
     {
         DateTimeOffset now = time.GetUtcNow();
-        return state.All<ApiTask>().LongCount(t => RestartBackoff.IsCrashLoop(t, now));
+        return state.All<ClusterTask>().LongCount(t => RestartBackoff.IsCrashLoop(t, now));
     }
 
     // A null value is not measured.
@@ -136,7 +135,7 @@ internal static class ClusterProblems
             .Concat(managers.Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)
                 .Select(m => new ClusterProblem("manager-unreachable", state.Get<Node>(m.NodeId)?.Description?.Hostname ?? m.NodeId, "")))
             .Concat(state.All<Service>().SelectMany(OfService))
-            .Concat(state.All<ApiTask>().SelectMany(task => OfTask(task, now)))
+            .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)
             .SelectMany(static kind => kind.Take(MaxPerKind));
@@ -160,7 +159,7 @@ internal static class ClusterProblems
             ? [new ClusterProblem("update-paused", "", service.Spec?.Annotations?.Name ?? service.Id)]
             : [];
 
-    private static IEnumerable<ClusterProblem> OfTask(ApiTask task, DateTimeOffset now)
+    private static IEnumerable<ClusterProblem> OfTask(ClusterTask task, DateTimeOffset now)
     {
         string service = task.ServiceAnnotations?.Name ?? "";
         if (PendingReason.MainOf(task).Length > 0)

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting;
 
@@ -32,7 +31,7 @@ internal sealed class SwarmKitMetrics(Func<SwarmManager?> manager, Func<(string 
             "The number of nodes");
         meter.CreateObservableGauge(
             "swarm_manager_tasks_total",
-            () => CountStates(TaskStates, static s => s.All<ApiTask>().CountBy(static t => (t.Status?.State ?? default).ToString())),
+            () => CountStates(TaskStates, static s => s.All<ClusterTask>().CountBy(static t => (t.Status?.State ?? default).ToString())),
             null,
             "The number of tasks in the cluster object store");
         AddCount<Service>(meter, "services");

@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting;
 
@@ -57,12 +56,12 @@ internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<s
     {
         foreach (StoreChange change in changes)
         {
-            if (change.New is not ApiTask { Meta.CreatedAt: { } created } task)
+            if (change.New is not ClusterTask { Meta.CreatedAt: { } created } task)
             {
                 continue;
             }
 
-            TaskState before = (change.Old as ApiTask)?.Status?.State ?? TaskState.New;
+            TaskState before = (change.Old as ClusterTask)?.Status?.State ?? TaskState.New;
             TaskState after = task.Status?.State ?? TaskState.New;
             DateTimeOffset start = created.ToDateTimeOffset();
             if (before < TaskState.Assigned && after == TaskState.Assigned)
@@ -76,7 +75,7 @@ internal sealed class TaskStarts(Histogram<double> duration, Func<KeyValuePair<s
         }
     }
 
-    private static void AddToTrace(ApiTask task, DateTimeOffset start, DateTimeOffset now)
+    private static void AddToTrace(ClusterTask task, DateTimeOffset start, DateTimeOffset now)
     {
         ActivityContext cause = TraceLabel.Read(task.ServiceAnnotations?.Labels, start);
         if (cause == default)

@@ -74,7 +74,7 @@ public static class SwarmBuilderJobExtensions
             throw new ArgumentOutOfRangeException(nameof(timeLimit), timeLimit, "Use a time above 0 and up to 30 days, or null for no limit.");
         }
 
-        ServiceBuilder job = Service.ReplicatedJob(name).Work(name).Label(JobRuns.OnRequestLabel, "true").KeepRuns(KeptRuns);
+        ServiceBuilder job = ServiceBuilder.ReplicatedJob(name).Work(name).Label(JobRuns.OnRequestLabel, "true").KeepRuns(KeptRuns);
         job = retries == 0 ? job.NeverRestart() : job.RestartOnFailure(maxAttempts: retries).GrowingRestartDelay(MaxRetryDelay);
         if (cron is not null)
         {

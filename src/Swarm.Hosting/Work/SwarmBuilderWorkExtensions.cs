@@ -47,7 +47,7 @@ public static class SwarmBuilderWorkExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
-        ServiceBuilder service = Service.Replicated(name, replicas).Work(name);
+        ServiceBuilder service = ServiceBuilder.Replicated(name, replicas).Work(name);
         configure?.Invoke(service);
         ServiceSpec spec = Build(service, name);
         ScopeValue<InProcessTaskContext>.AddTo(builder.Services, nameof(AddWork));

@@ -112,8 +112,8 @@ internal static class RestoreObjects
     // only because it was restored. The number of its next run shows whether it was complete.
     private static Service WithNewVersions(Service service, ulong index) => service
         .WithJobStatus(service.IsJob() ? JobRuns.CreateWaiting(JobRuns.HasStarted(service) ? 0 : service.GetRun()) : null)
-        .WithSpecVersion(new Api.Objects.Version { Index = index })
-        .WithPreviousSpecVersion(service.PreviousSpec is null ? null : new Api.Objects.Version { Index = index - 1 });
+        .WithSpecVersion(new ObjectVersion { Index = index })
+        .WithPreviousSpecVersion(service.PreviousSpec is null ? null : new ObjectVersion { Index = index - 1 });
 
     private static IStoreObject? Find(IStoreReader state, IStoreObject o) => o switch
     {

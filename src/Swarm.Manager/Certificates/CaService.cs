@@ -24,7 +24,7 @@ internal sealed class CaService(StoreWriter writer) : CA.CABase
         return Task.FromResult(new GetUnlockKeyResponse
         {
             UnlockKey = ClusterKeys.Find(cluster)?.ToByteString() ?? ByteString.Empty,
-            Version = cluster.Meta?.Version ?? new Api.Objects.Version(),
+            Version = cluster.Meta?.Version ?? new ObjectVersion(),
         });
     }
 

@@ -9,7 +9,6 @@ using Swarm.Manager.ControlApi;
 using Swarm.Security;
 using Swarm.Store;
 using static Swarm.Manager.ControlApi.RequestedObjects;
-using ApiTask = Swarm.Api.Objects.Task;
 using Extension = Swarm.Api.Objects.Extension;
 using SpecRules = Swarm.Specs.SpecRules;
 using SpecValidator = Swarm.Specs.SpecValidator;
@@ -86,13 +85,13 @@ internal sealed class ControlService : Control.ControlBase
             request.NodeId, context, (tx, node) => NodeCommands.Remove(tx, node, request.Force, _issuer, _managers.Members));
 
     public override async Task<GetTaskResponse> GetTask(GetTaskRequest request, ServerCallContext context) =>
-        new() { Task = Read<ApiTask>(await StateAsync(context), request.TaskId) };
+        new() { Task = Read<ClusterTask>(await StateAsync(context), request.TaskId) };
 
     public override async Task<ListTasksResponse> ListTasks(ListTasksRequest request, ServerCallContext context) =>
         new() { Tasks = { Limit(ListFilter.Tasks(await StateAsync(context), request.Filters ?? new())) } };
 
     public override Task<RemoveTaskResponse> RemoveTask(RemoveTaskRequest request, ServerCallContext context) =>
-        RemoveAsync<ApiTask, RemoveTaskResponse>(request.TaskId, context, static (tx, task) => tx.Remove<ApiTask>(task.Id));
+        RemoveAsync<ClusterTask, RemoveTaskResponse>(request.TaskId, context, static (tx, task) => tx.Remove<ClusterTask>(task.Id));
 
     public override async Task<GetServiceResponse> GetService(GetServiceRequest request, ServerCallContext context)
     {

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.ControlApi;
 
@@ -37,7 +36,7 @@ internal static class ListFilter
         ByIdPrefixes<Service>(state, f.IdPrefixes).Where(s =>
             HasAnnotations(s.Spec?.Annotations, f.Names, f.NamePrefixes, f.Labels) && Is(RuntimeNames.GetFilterName(s.Spec?.Task), f.Runtimes));
 
-    public static IEnumerable<ApiTask> Tasks(IStoreReader state, ListTasksRequest.Types.Filters f) =>
+    public static IEnumerable<ClusterTask> Tasks(IStoreReader state, ListTasksRequest.Types.Filters f) =>
         TaskCandidates(state, f).Where(t =>
             Is(TaskNaming.Name(t), f.Names)
             && StartsWith(TaskNaming.Name(t), f.NamePrefixes)
@@ -60,7 +59,7 @@ internal static class ListFilter
             .Where(r => StartsWith(r.Id, f.IdPrefixes) && HasAnnotations(r.Annotations, f.Names, f.NamePrefixes, f.Labels));
 
     // Returns the smallest set of tasks that an index can provide. The caller applies the other filters.
-    private static IEnumerable<ApiTask> TaskCandidates(IStoreReader state, ListTasksRequest.Types.Filters filters)
+    private static IEnumerable<ClusterTask> TaskCandidates(IStoreReader state, ListTasksRequest.Types.Filters filters)
     {
         if (filters.ServiceIds.Count > 0)
         {
@@ -69,10 +68,10 @@ internal static class ListFilter
 
         return filters.NodeIds.Count > 0
             ? InOrder(filters.NodeIds.SelectMany(state.TasksByNode))
-            : ByIdPrefixes<ApiTask>(state, filters.IdPrefixes);
+            : ByIdPrefixes<ClusterTask>(state, filters.IdPrefixes);
     }
 
-    private static bool IsUpToDate(IStoreReader state, ApiTask task) =>
+    private static bool IsUpToDate(IStoreReader state, ClusterTask task) =>
         state.Get<Service>(task.ServiceId) is { } service
         && TaskFreshness.IsUpToDate(task, service, task.NodeId.Length > 0 ? state.Get<Node>(task.NodeId) : null);
 

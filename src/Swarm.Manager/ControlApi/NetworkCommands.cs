@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.ControlApi;
 
@@ -47,7 +46,7 @@ internal static class NetworkCommands
                 throw ControlRules.NetworkIngressInUse.Rejection(service.Id, service.Spec?.Annotations?.Name);
             case Service service:
                 throw ControlRules.NetworkInUse.Rejection(name, "service", service.Id, service.Spec?.Annotations?.Name, network.Id);
-            case ApiTask task:
+            case ClusterTask task:
                 throw ControlRules.NetworkInUse.Rejection(name, "task", task.Id, Describe(task, tx), network.Id);
         }
 
@@ -130,7 +129,7 @@ internal static class NetworkCommands
         }
     }
 
-    private static string Describe(ApiTask task, IStoreReader state) => task.Spec?.Attachment is null
+    private static string Describe(ClusterTask task, IStoreReader state) => task.Spec?.Attachment is null
         ? TaskNaming.Name(task)
         : $"{AttachedContainer.Describe(task)} on node {(state.Get<Node>(task.NodeId) is { } node ? NameOf(node) : task.NodeId)}";
 

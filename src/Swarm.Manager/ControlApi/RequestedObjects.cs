@@ -24,7 +24,7 @@ internal static class RequestedObjects
     }
 
     /// <summary>Returns the object for an update. The request must contain the current version of the object.</summary>
-    public static T ReadForUpdate<T>(IStoreReader state, string id, Api.Objects.Version? version)
+    public static T ReadForUpdate<T>(IStoreReader state, string id, ObjectVersion? version)
         where T : class, IStoreObject
     {
         T stored = Read<T>(state, id);
@@ -40,6 +40,6 @@ internal static class RequestedObjects
 
     private static class Kind<T>
     {
-        public static readonly string Name = typeof(T).Name.ToLowerInvariant();
+        public static readonly string Name = typeof(T) == typeof(ClusterTask) ? "task" : typeof(T) == typeof(ClusterTask) ? "task" : typeof(T).Name.ToLowerInvariant();
     }
 }

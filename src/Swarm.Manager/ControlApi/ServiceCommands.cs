@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Manager.ControlApi;
 
@@ -19,7 +18,7 @@ internal static class ServiceCommands
         RequestedObjects.RequireFreeName<Service>(tx, spec.Annotations.Name);
         ServiceSpec resolved = ServiceReferences.Check(tx, spec, serviceId: "");
         string id = tx.Ids.NewId();
-        var service = new Service { Id = id, Spec = resolved, SpecVersion = new Version { Index = tx.EntryIndex } };
+        var service = new Service { Id = id, Spec = resolved, SpecVersion = new ObjectVersion { Index = tx.EntryIndex } };
         if (service.IsJob())
         {
             // The first run of a job with a schedule starts at its first planned time.
@@ -82,15 +81,15 @@ internal static class ServiceCommands
             spec = spec.WithTask(spec.Task.WithContainer(container.WithPullOptions(credentials)));
         }
 
-        return RollBack(tx, stored, spec, revision.SpecVersion > 0 ? new Version { Index = revision.SpecVersion } : null);
+        return RollBack(tx, stored, spec, revision.SpecVersion > 0 ? new ObjectVersion { Index = revision.SpecVersion } : null);
     }
 
-    private static Service RollBack(IStoreTransaction tx, Service stored, ServiceSpec spec, Version? version)
+    private static Service RollBack(IStoreTransaction tx, Service stored, ServiceSpec spec, ObjectVersion? version)
     {
         Service updated = stored.WithSpec(ServiceReferences.Check(tx, spec, stored.Id));
 
         // Keep the version of the earlier spec, as an automatic rollback does. Tasks that still use this spec are then up to date.
-        updated.SpecVersion = version ?? new Version { Index = tx.EntryIndex };
+        updated.SpecVersion = version ?? new ObjectVersion { Index = tx.EntryIndex };
         updated.PreviousSpec = stored.Spec;
         updated.PreviousSpecVersion = stored.SpecVersion;
         updated.JobStatus = GetJobStatus(tx, stored, updated.Spec);

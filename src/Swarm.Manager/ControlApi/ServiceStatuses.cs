@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
 
 namespace Swarm.Manager.ControlApi;
@@ -26,7 +25,7 @@ internal static class ServiceStatuses
         ulong desired = 0;
         ulong running = 0;
         ulong? completedSlot = null;
-        foreach (ApiTask task in state.TasksByService(serviceId))
+        foreach (ClusterTask task in state.TasksByService(serviceId))
         {
             if (task.GetRun() != run)
             {

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -20,7 +19,7 @@ internal abstract record DispatcherCommand(string Name)
     }
 
     /// <summary>A task status that a node reported.</summary>
-    public sealed record StatusWrite(string NodeId, string TaskId, Api.Objects.TaskStatus Status, long Request, int Size);
+    public sealed record StatusWrite(string NodeId, string TaskId, ClusterTaskStatus Status, long Request, int Size);
 
     /// <summary>Writes the status of nodes, and their descriptions if they are set.</summary>
     public sealed record WriteNodes(IReadOnlyList<NodeWrite> Nodes) : DispatcherCommand("dispatcher.nodes")
@@ -82,12 +81,12 @@ internal abstract record DispatcherCommand(string Name)
         {
             foreach (StatusWrite write in Statuses)
             {
-                if (transaction.Get<ApiTask>(write.TaskId) is { } task
+                if (transaction.Get<ClusterTask>(write.TaskId) is { } task
                     && task.NodeId == write.NodeId
                     && write.Status.State >= task.ObservedState()
                     && !SameReport(task.Status, write.Status))
                 {
-                    Api.Objects.TaskStatus status = write.Status.ShallowCopy();
+                    ClusterTaskStatus status = write.Status.ShallowCopy();
                     status.AppliedBy = AppliedBy;
                     status.AppliedAt = transaction.Now;
                     if (status.Timestamp is not null && status.Timestamp.ToTime() is null)
@@ -101,14 +100,14 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         // The fields that a manager adds are not part of the report.
-        private static bool SameReport(Api.Objects.TaskStatus? stored, Api.Objects.TaskStatus reported)
+        private static bool SameReport(ClusterTaskStatus? stored, ClusterTaskStatus reported)
         {
             if (stored is null)
             {
                 return false;
             }
 
-            Api.Objects.TaskStatus bare = reported.ShallowCopy();
+            ClusterTaskStatus bare = reported.ShallowCopy();
             bare.AppliedBy = stored.AppliedBy;
             bare.AppliedAt = stored.AppliedAt;
             return bare.Equals(stored);
@@ -120,9 +119,9 @@ internal abstract record DispatcherCommand(string Name)
     {
         public override void Apply(IStoreTransaction transaction)
         {
-            if (transaction.Get<ApiTask>(TaskId) is { } task && CanBeRejected(task))
+            if (transaction.Get<ClusterTask>(TaskId) is { } task && CanBeRejected(task))
             {
-                transaction.Update(task.WithStatus(new Api.Objects.TaskStatus
+                transaction.Update(task.WithStatus(new ClusterTaskStatus
                 {
                     State = TaskState.Rejected,
                     Message = "rejected by the manager",
@@ -135,7 +134,7 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         /// <summary>Checks whether the node of a task has not started to prepare it.</summary>
-        public static bool CanBeRejected(ApiTask task) => task.ObservedState() <= TaskState.Accepted;
+        public static bool CanBeRejected(ClusterTask task) => task.ObservedState() <= TaskState.Accepted;
     }
 
     /// <summary>Marks tasks as orphaned if their node is still down.</summary>
@@ -151,10 +150,10 @@ internal abstract record DispatcherCommand(string Name)
 
             foreach (string id in TaskIds)
             {
-                if (transaction.Get<ApiTask>(id) is { } task && task.NodeId == NodeId && CanBeOrphaned(task))
+                if (transaction.Get<ClusterTask>(id) is { } task && task.NodeId == NodeId && CanBeOrphaned(task))
                 {
                     Timestamp now = transaction.Now;
-                    Api.Objects.TaskStatus status = task.Status?.ShallowCopy() ?? new Api.Objects.TaskStatus();
+                    ClusterTaskStatus status = task.Status?.ShallowCopy() ?? new ClusterTaskStatus();
                     status.State = TaskState.Orphaned;
                     status.Message = "the node has been down for too long";
                     status.Timestamp = now;
@@ -166,6 +165,6 @@ internal abstract record DispatcherCommand(string Name)
         }
 
         /// <summary>Checks whether a task may still be running on its node.</summary>
-        public static bool CanBeOrphaned(ApiTask task) => task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
+        public static bool CanBeOrphaned(ClusterTask task) => task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
     }
 }

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager;
@@ -129,9 +128,9 @@ internal sealed class DispatcherCore : IReactorCore
         {
             switch (change.Subject)
             {
-                case ApiTask:
-                    _secrets.OnTaskChanged((ApiTask?)change.Old, (ApiTask?)change.New);
-                    _assignments.OnTaskChanged((ApiTask?)change.Old, (ApiTask?)change.New);
+                case ClusterTask:
+                    _secrets.OnTaskChanged((ClusterTask?)change.Old, (ClusterTask?)change.New);
+                    _assignments.OnTaskChanged((ClusterTask?)change.Old, (ClusterTask?)change.New);
                     break;
                 case Node node when change.New is null:
                     RemoveNode(node.Id, now);

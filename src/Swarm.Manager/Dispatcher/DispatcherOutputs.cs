@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -29,5 +29,5 @@ internal abstract record DispatcherOutput : ReactorOutput
     public sealed record CheckFormerLeader : DispatcherOutput;
 
     /// <summary>Request the data of a secret for one task from its driver, then report the response.</summary>
-    public sealed record RequestSecret(long Request, SecretSpec Secret, ApiTask Task) : DispatcherOutput;
+    public sealed record RequestSecret(long Request, SecretSpec Secret, ClusterTask Task) : DispatcherOutput;
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using StatusWrite = Swarm.Manager.DispatcherCommand.StatusWrite;
 using Update = Swarm.Api.UpdateTaskStatusRequest.Types.TaskStatusUpdate;
 
@@ -113,7 +113,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
         foreach (Update update in updates)
         {
             // A removed task is not an error. The next assignments message tells the node to remove it.
-            if (update.Status is null || view.Get<ApiTask>(update.TaskId) is not { } task)
+            if (update.Status is null || view.Get<ClusterTask>(update.TaskId) is not { } task)
             {
                 continue;
             }

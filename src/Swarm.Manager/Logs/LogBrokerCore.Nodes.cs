@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -101,7 +100,7 @@ internal sealed partial class LogBrokerCore
 
         // A node can still have the output of a task that the cluster no longer has.
         if (message.Messages.Any(line => line.Context?.NodeId != nodeId
-            || (_view.Get<ApiTask>(line.Context.TaskId) is { } task && task.NodeId != nodeId)))
+            || (_view.Get<ClusterTask>(line.Context.TaskId) is { } task && task.NodeId != nodeId)))
         {
             throw new SwarmException(SwarmErrorCode.PermissionDenied, "a node can publish only log lines of its own tasks");
         }
@@ -169,7 +168,7 @@ internal sealed partial class LogBrokerCore
         }
     }
 
-    private static bool Matches(LogSelector selector, ApiTask task) =>
+    private static bool Matches(LogSelector selector, ClusterTask task) =>
         selector.ServiceIds.Contains(task.ServiceId) || selector.NodeIds.Contains(task.NodeId) || selector.TaskIds.Contains(task.Id);
 
     private void CheckSelector(LogSelector? selector)
@@ -186,7 +185,7 @@ internal sealed partial class LogBrokerCore
 
         string? missing = selector.ServiceIds.Where(id => _view.Get<Service>(id) is null).Select(id => "service " + id)
             .Concat(selector.NodeIds.Where(id => _view.Get<Node>(id) is null).Select(id => "node " + id))
-            .Concat(selector.TaskIds.Where(id => _view.Get<ApiTask>(id) is null).Select(id => "task " + id))
+            .Concat(selector.TaskIds.Where(id => _view.Get<ClusterTask>(id) is null).Select(id => "task " + id))
             .FirstOrDefault();
         if (missing is not null)
         {
@@ -204,11 +203,11 @@ internal sealed partial class LogBrokerCore
     private void AddNodes(LogSubscription subscription, DateTimeOffset now)
     {
         LogSelector selector = subscription.Selector;
-        IEnumerable<ApiTask> tasks = selector.ServiceIds.SelectMany(_view!.TasksByService)
+        IEnumerable<ClusterTask> tasks = selector.ServiceIds.SelectMany(_view!.TasksByService)
             .Concat(selector.NodeIds.SelectMany(_view.TasksByNode))
-            .Concat(selector.TaskIds.Select(_view.Get<ApiTask>).OfType<ApiTask>());
+            .Concat(selector.TaskIds.Select(_view.Get<ClusterTask>).OfType<ClusterTask>());
         int waiting = 0;
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             if (task.NodeId.Length > 0)
             {
@@ -228,7 +227,7 @@ internal sealed partial class LogBrokerCore
         }
     }
 
-    private void AddNode(LogSubscription subscription, ApiTask task, DateTimeOffset now)
+    private void AddNode(LogSubscription subscription, ClusterTask task, DateTimeOffset now)
     {
         if (subscription.Nodes.TryGetValue(task.NodeId, out LogNode? known))
         {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -85,7 +85,7 @@ internal sealed partial class LogBrokerCore(LogBrokerOptions options, IIdGenerat
 
         foreach (StoreChange change in changes)
         {
-            if (change.New is ApiTask { NodeId.Length: > 0 } task && (change.Old as ApiTask)?.NodeId != task.NodeId)
+            if (change.New is ClusterTask { NodeId.Length: > 0 } task && (change.Old as ClusterTask)?.NodeId != task.NodeId)
             {
                 foreach (LogSubscription subscription in _subscriptions.Values)
                 {

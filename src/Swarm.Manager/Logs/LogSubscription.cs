@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -192,13 +191,13 @@ internal static class LogCompletion
     /// <returns>True if no selected task can write more lines.</returns>
     public static bool IsComplete(LogSubscription subscription, IStoreReader state)
     {
-        if (state.Get<ApiTask>(subscription.ActiveTaskId) is { } known && !HasEnded(known))
+        if (state.Get<ClusterTask>(subscription.ActiveTaskId) is { } known && !HasEnded(known))
         {
             return false;
         }
 
         LogSelector selector = subscription.Selector;
-        ApiTask? active = selector.TaskIds.Select(state.Get<ApiTask>).OfType<ApiTask>()
+        ClusterTask? active = selector.TaskIds.Select(state.Get<ClusterTask>).OfType<ClusterTask>()
             .Concat(selector.ServiceIds.SelectMany(state.TasksByService))
             .FirstOrDefault(static task => !HasEnded(task));
         subscription.ActiveTaskId = active?.Id ?? "";
@@ -207,5 +206,5 @@ internal static class LogCompletion
             && selector.ServiceIds.All(id => state.Get<Service>(id) is not { } service || ServiceCompletion.HasFinished(service, state));
     }
 
-    private static bool HasEnded(ApiTask task) => task.ObservedState().IsTerminal() || ServiceCompletion.HasStopped(task);
+    private static bool HasEnded(ClusterTask task) => task.ObservedState().IsTerminal() || ServiceCompletion.HasStopped(task);
 }

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager;
@@ -63,7 +62,7 @@ internal static class NetworkItems
     /// <param name="node">The node of the task. Null if it does not exist.</param>
     /// <param name="isStopping">Whether the node reported that it stops the task.</param>
     /// <returns>The item. Null if the task has no addresses, no node yet, runs on a Docker Engine, or if its work has ended.</returns>
-    public static NetworkItem? Create(ApiTask? task, Node? node, bool isStopping = false)
+    public static NetworkItem? Create(ClusterTask? task, Node? node, bool isStopping = false)
     {
         if (task is null || node is null || task.ObservedState() is < TaskState.Assigned or > TaskState.Running
             || !task.Networks.Any(HasAddresses) || DockerWorkers.IsDockerEngine(node))
@@ -91,7 +90,7 @@ internal static class NetworkItems
     /// <summary>Checks whether users can attach containers to a network, so that each node needs its definition.</summary>
     public static bool IsOffered(Network network) => network is { Spec.Attachable: true, DriverState: not null, PendingDelete: false };
 
-    private static State GetState(ApiTask task, Node node, bool isStopping)
+    private static State GetState(ClusterTask task, Node node, bool isStopping)
     {
         bool isDrained = node.Spec?.Availability == NodeSpec.Types.Availability.Drain && task.ServiceId.Length > 0;
         bool mayRun = task.ObservedState() == TaskState.Running && task.DesiredState < TaskState.Remove;
@@ -100,7 +99,7 @@ internal static class NetworkItems
             : task.ObservedState() == TaskState.Running ? State.Ready : State.Starting;
     }
 
-    private static string GetHostname(ApiTask task, Node node)
+    private static string GetHostname(ClusterTask task, Node node)
     {
         try
         {

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using ItemKind = Swarm.Api.Ext.NetworkChange.ItemOneofCase;
 
 namespace Swarm.Manager;
@@ -52,7 +51,7 @@ internal sealed class NetworksCore : IReactorCore
             Set(new NetworkItemKey(ItemKind.Service, service.Id), NetworkItems.Create(service));
         }
 
-        foreach (ApiTask task in view.All<ApiTask>().Where(HasNetworks))
+        foreach (ClusterTask task in view.All<ClusterTask>().Where(HasNetworks))
         {
             SetTask(task.Id, task, view);
         }
@@ -88,8 +87,8 @@ internal sealed class NetworksCore : IReactorCore
                     Set(new NetworkItemKey(ItemKind.Service, service.Id), NetworkItems.Create((Service?)change.New));
                     break;
                 // Most tasks have no networks. Their changes must cost as little as possible.
-                case ApiTask task when HasNetworks(change.Old) || HasNetworks(change.New):
-                    SetTask(task.Id, (ApiTask?)change.New, view);
+                case ClusterTask task when HasNetworks(change.Old) || HasNetworks(change.New):
+                    SetTask(task.Id, (ClusterTask?)change.New, view);
                     break;
             }
         }
@@ -138,7 +137,7 @@ internal sealed class NetworksCore : IReactorCore
             return;
         }
 
-        var stopping = new SortedSet<string>(taskIds.Where(id => view.Get<ApiTask>(id)?.NodeId == nodeId), StringComparer.Ordinal);
+        var stopping = new SortedSet<string>(taskIds.Where(id => view.Get<ClusterTask>(id)?.NodeId == nodeId), StringComparer.Ordinal);
         var changed = new SortedSet<string>(_stopping.Where(s => s.Value == nodeId).Select(static s => s.Key), StringComparer.Ordinal);
         changed.SymmetricExceptWith(stopping);
         foreach (string id in changed)
@@ -152,7 +151,7 @@ internal sealed class NetworksCore : IReactorCore
                 _stopping.Remove(id);
             }
 
-            SetTask(id, view.Get<ApiTask>(id), view);
+            SetTask(id, view.Get<ClusterTask>(id), view);
         }
 
         _streams.Flush(view, now);
@@ -168,7 +167,7 @@ internal sealed class NetworksCore : IReactorCore
         // Copies share unchanged fields, so comparing references is usually enough.
         if (before?.Status != after?.Status || before?.Spec != after?.Spec || before?.Description != after?.Description)
         {
-            foreach (ApiTask task in view.TasksByNode(nodeId).Where(HasNetworks))
+            foreach (ClusterTask task in view.TasksByNode(nodeId).Where(HasNetworks))
             {
                 SetTask(task.Id, task, view);
             }
@@ -184,11 +183,11 @@ internal sealed class NetworksCore : IReactorCore
         }
     }
 
-    private static bool HasNetworks(IStoreObject? o) => o is ApiTask { Networks.Count: > 0 };
+    private static bool HasNetworks(IStoreObject? o) => o is ClusterTask { Networks.Count: > 0 };
 
     private static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
 
-    private void SetTask(string taskId, ApiTask? task, IStoreReader view)
+    private void SetTask(string taskId, ClusterTask? task, IStoreReader view)
     {
         Node? node = task is { NodeId.Length: > 0 } ? view.Get<Node>(task.NodeId) : null;
         NetworkItem? item = NetworkItems.Create(task, node, _stopping.ContainsKey(taskId));

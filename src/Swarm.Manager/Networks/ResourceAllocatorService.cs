@@ -6,8 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Manager;
 
@@ -50,13 +48,13 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             tx =>
             {
                 // A node must not delete its other tasks.
-                ApiTask? task = tx.Get<ApiTask>(request.AttachmentId);
+                ClusterTask? task = tx.Get<ClusterTask>(request.AttachmentId);
                 Require(task?.Spec?.Attachment is not null, SwarmErrorCode.NotFound, $"attachment {request.AttachmentId} not found");
                 Require(
                     task!.NodeId == nodeId,
                     SwarmErrorCode.PermissionDenied,
                     $"attachment {request.AttachmentId} doesn't belong to this node");
-                tx.Remove<ApiTask>(task.Id);
+                tx.Remove<ClusterTask>(task.Id);
                 return static _ => new DetachNetworkResponse();
             },
             context.CancellationToken);
@@ -80,7 +78,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
         Require(tx.Get<Node>(nodeId) is not null, SwarmErrorCode.NotFound, $"node {nodeId} not found");
         MakeRoom(tx, nodeId);
         RequireShare(tx, network, nodeId);
-        var task = new ApiTask
+        var task = new ClusterTask
         {
             Id = tx.Ids.NewId(),
             NodeId = nodeId,
@@ -89,7 +87,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
                 Attachment = new NetworkAttachmentSpec { ContainerId = request.ContainerId },
                 Networks = { request.Config.WithTarget(network.Id) },
             },
-            Status = new TaskStatus { State = TaskState.New, Timestamp = tx.Now, Message = "created" },
+            Status = new ClusterTaskStatus { State = TaskState.New, Timestamp = tx.Now, Message = "created" },
             DesiredState = TaskState.Running,
         };
         tx.Create(task);
@@ -120,7 +118,7 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
             return;
         }
 
-        ApiTask[] attached = [.. tx.TasksByService("").Where(t => IsIn(t, network.Id))];
+        ClusterTask[] attached = [.. tx.TasksByService("").Where(t => IsIn(t, network.Id))];
         int others = tx.ServicesByNetwork(network.Id).Sum(s => 1 + tx.TasksByService(s.Id).Count(static t => t.HoldsResources()));
         int free = (1 << bits) - attached.Length - others;
         int own = attached.Count(t => t.NodeId == nodeId);
@@ -131,22 +129,22 @@ internal sealed class ResourceAllocatorService(StoreWriter writer, int maxAttach
                 + "Remove containers, or create a network with a larger subnet");
     }
 
-    private static bool IsIn(ApiTask task, string networkId) =>
+    private static bool IsIn(ClusterTask task, string networkId) =>
         task.Spec?.Attachment is not null && task.HoldsResources() && task.Spec.Networks.Any(n => n.Target == networkId);
 
     // Engines detach their containers. After a failure, some ended attachments can remain. Remove them only if the node needs their place.
     private void MakeRoom(IStoreTransaction tx, string nodeId)
     {
-        ApiTask[] attachments = [.. tx.TasksByServiceAndNode("", nodeId)];
+        ClusterTask[] attachments = [.. tx.TasksByServiceAndNode("", nodeId)];
         if (attachments.Length < maxAttachments)
         {
             return;
         }
 
         int free = maxAttachments - attachments.Length;
-        foreach (ApiTask ended in attachments.Where(static t => t.Spec?.Attachment is not null && !t.HoldsResources()))
+        foreach (ClusterTask ended in attachments.Where(static t => t.Spec?.Attachment is not null && !t.HoldsResources()))
         {
-            tx.Remove<ApiTask>(ended.Id);
+            tx.Remove<ClusterTask>(ended.Id);
             free++;
         }
 

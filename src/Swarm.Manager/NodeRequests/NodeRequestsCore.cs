@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -103,7 +102,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     public string StartExec(ExecStart start, DateTimeOffset now)
     {
         IStoreReader view = _view ?? throw NotLeading;
-        ApiTask task = ExecRules.Check(start, view);
+        ClusterTask task = ExecRules.Check(start, view);
         if (ExecCount >= options.MaxExecs)
         {
             throw new SwarmException(

@@ -7,7 +7,6 @@ using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -40,7 +39,7 @@ internal sealed class ConstraintEnforcer : IController
         {
             _nodes.Add(node.Id);
         }
-        else if (change.New is ApiTask task && IsWaiting(task))
+        else if (change.New is ClusterTask task && IsWaiting(task))
         {
             _nodes.Add(task.NodeId);
         }
@@ -53,7 +52,7 @@ internal sealed class ConstraintEnforcer : IController
             // A task on an invalid node leaves that node anyway.
             if (context.Head.Get<Node>(id) is { } node && !NodeDrain.MustBeEmpty(node))
             {
-                foreach ((ApiTask task, string reason) in Violations(node, context.Head).ToList())
+                foreach ((ClusterTask task, string reason) in Violations(node, context.Head).ToList())
                 {
                     if (!context.TryUpdateOrSkip(task, tx => Reject(tx, task, reason)))
                     {
@@ -68,13 +67,13 @@ internal sealed class ConstraintEnforcer : IController
         return false;
     }
 
-    private static IEnumerable<(ApiTask Task, string Reason)> Violations(Node node, IStoreReader head)
+    private static IEnumerable<(ClusterTask Task, string Reason)> Violations(Node node, IStoreReader head)
     {
         var nodes = new NodeSet();
         nodes.AddOrUpdateNode(WithEnoughUnknownResources(node));
         nodes.TryGetNode(node.Id, out NodeInfo? info);
         var resources = new ResourceFilter();
-        foreach (ApiTask task in head.TasksByNode(node.Id).Where(UsesNode).Order(Comparer<ApiTask>.Create(SlotTasks.ByAge)))
+        foreach (ClusterTask task in head.TasksByNode(node.Id).Where(UsesNode).Order(Comparer<ClusterTask>.Create(SlotTasks.ByAge)))
         {
             Service? service = head.Get<Service>(task.ServiceId);
             if (!NodeFit.Allows(service?.Spec?.Task ?? task.Spec, node) && !WaitsForUpdate(task, service, node))
@@ -96,13 +95,13 @@ internal sealed class ConstraintEnforcer : IController
         }
     }
 
-    private static bool IsWaiting(ApiTask task) =>
+    private static bool IsWaiting(ClusterTask task) =>
         task.Slot != 0 && UsesNode(task) && task.ObservedState() < TaskState.Starting
         && task.Status.Err.StartsWith(NodeProblems.WaitingPrefix, StringComparison.Ordinal);
 
     // The scheduler avoids the node as soon as the node has reported its problem. If the next task also waits, all suitable nodes have a
     // problem or no free resources. Then more new tasks would not help. Only the task history shows that the slot has moved.
-    private static bool CanMove(ApiTask task, Node from, Service? service, IStoreReader head) =>
+    private static bool CanMove(ClusterTask task, Node from, Service? service, IStoreReader head) =>
         from.Description?.Engine?.Labels.ContainsKey(NodeProblems.Label) == true
         && task.Spec?.Restart?.Condition != RestartPolicy.Types.RestartCondition.None
         && head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration is not { TaskHistoryRetentionLimit: <= 1 }
@@ -125,16 +124,16 @@ internal sealed class ConstraintEnforcer : IController
     }
 
     // An update replaces the old tasks step by step, and pauses if the new tasks fail. Until then, the old tasks must continue to run.
-    private static bool WaitsForUpdate(ApiTask task, Service? service, Node node) =>
+    private static bool WaitsForUpdate(ClusterTask task, Service? service, Node node) =>
         service is not null
         && !Equals(task.SpecVersion, service.SpecVersion)
         && (UpdateRules.IsActive(service) || UpdateRules.IsPaused(service)
             ? NodeFit.Allows(task.Spec, node) : NodeFit.WaitsForProgram(task, service.Spec?.Task, node));
 
-    private static bool UsesNode(ApiTask task) =>
+    private static bool UsesNode(ClusterTask task) =>
         task.DesiredState <= TaskState.Complete && task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running;
 
-    private static void Reject(IStoreTransaction tx, ApiTask task, string reason) => tx.Update(task.WithStatus(new Api.Objects.TaskStatus
+    private static void Reject(IStoreTransaction tx, ClusterTask task, string reason) => tx.Update(task.WithStatus(new ClusterTaskStatus
     {
         State = TaskState.Rejected, Message = Message, Err = reason, Timestamp = tx.Now,
     }));

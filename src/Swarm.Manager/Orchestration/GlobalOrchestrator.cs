@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -25,7 +24,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
     private protected override IEnumerable<SlotKey> PossibleSlots(IStoreReader head) =>
         head.All<Node>().Select(static n => new SlotKey(0, n.Id));
 
-    private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+    private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksByServiceAndNode(serviceId, key.NodeId);
 
     private protected override bool MayUpdate(ServiceEntry entry, SlotKey key, IStoreReader head) =>
@@ -67,6 +66,6 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         return step with { Write = tx => tx.CreateTask(service.Id, key, desired) };
     }
 
-    private static SlotDecision End(IReadOnlyList<ApiTask> tasks, TaskState desired) =>
+    private static SlotDecision End(IReadOnlyList<ClusterTask> tasks, TaskState desired) =>
         tasks.Count == 0 ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = tx => tx.SetDesiredState(tasks[0].Id, desired) };
 }

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -15,7 +14,7 @@ namespace Swarm.Orchestration;
 /// </remarks>
 internal static class NodeDrain
 {
-    public static bool MustLeave(ApiTask task, IStoreReader head) =>
+    public static bool MustLeave(ClusterTask task, IStoreReader head) =>
         task.NodeId.Length > 0 && (head.Get<Node>(task.NodeId) is not { } node || node.HasLost(task) || IsDrainedOrLeaving(node));
 
     /// <summary>Whether all tasks must leave a node. Null means a removed node.</summary>

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -21,7 +20,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
 
     private protected override bool Handles(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.Replicated;
 
-    private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+    private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksBySlot(serviceId, key.Slot);
 
     private protected override SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now) =>
@@ -36,7 +35,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head)
     {
-        foreach (ApiTask task in head.TasksByNode(nodeId))
+        foreach (ClusterTask task in head.TasksByNode(nodeId))
         {
             if (task.Slot != 0)
             {
@@ -71,7 +70,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         IEnumerable<SlotKey> left = entry.FreeSlotsWithTasks.Where(key => key.Slot > slot);
         foreach (SlotKey key in taken > desired ? left.Concat(entry.SlotsToRemove(desired)) : left)
         {
-            foreach (ApiTask task in new SlotTasks(head.TasksBySlot(service, key.Slot)).All.Reverse())
+            foreach (ClusterTask task in new SlotTasks(head.TasksBySlot(service, key.Slot)).All.Reverse())
             {
                 yield return tx => tx.SetDesiredState(task.Id, TaskState.Remove);
             }

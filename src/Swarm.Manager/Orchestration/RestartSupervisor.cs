@@ -6,7 +6,6 @@ using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -15,7 +14,7 @@ namespace Swarm.Orchestration;
 internal static class RestartSupervisor
 {
     /// <summary>Whether the work of a task ended without a request to stop.</summary>
-    public static bool EndedByItself(ApiTask task) => task.ObservedState() switch
+    public static bool EndedByItself(ClusterTask task) => task.ObservedState() switch
     {
         // When a machine shuts down, many containers exit with 0. A job does not run again, because it can really be complete.
         TaskState.Complete => task.JobIteration is not null || !NodeReturn.HasContinued(task),
@@ -28,7 +27,7 @@ internal static class RestartSupervisor
     /// Whether the restart policy of a task requires a replacement. A task that must leave its node counts as failed, but not as a restart
     /// attempt.
     /// </summary>
-    public static bool ShouldRestart(ApiTask task, SlotTasks slot)
+    public static bool ShouldRestart(ClusterTask task, SlotTasks slot)
     {
         RestartPolicy? policy = task.Spec?.Restart;
         RestartPolicy.Types.RestartCondition condition = policy?.Condition ?? RestartPolicy.Types.RestartCondition.Any;
@@ -48,9 +47,9 @@ internal static class RestartSupervisor
 
     /// <summary>Gets the time when a waiting replacement may start. If this time is in the future, check again then.</summary>
     public static DateTimeOffset GetStartTime(
-        ApiTask waiting, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
+        ClusterTask waiting, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
     {
-        ApiTask? before = NewestExcept(waiting, slot);
+        ClusterTask? before = NewestExcept(waiting, slot);
         bool updated = before is not null && !EndedByItself(before) && !Equals(waiting.SpecVersion, before.SpecVersion);
         DateTimeOffset made = waiting.CreatedAt();
         if (made > now)
@@ -83,7 +82,7 @@ internal static class RestartSupervisor
     /// Gets the number of restarts in a row, including the replacement of a task. A task that was healthy for some time ends the row. 0 if
     /// the replacement is not a restart.
     /// </summary>
-    public static int CountRestarts(ApiTask ended)
+    public static int CountRestarts(ClusterTask ended)
     {
         if (!EndedByItself(ended))
         {
@@ -96,7 +95,7 @@ internal static class RestartSupervisor
         return wasHealthy ? 1 : before + 1;
     }
 
-    private static TimeSpan StartDelay(ApiTask? before, TimeSpan delay, bool updated, IStoreReader head)
+    private static TimeSpan StartDelay(ClusterTask? before, TimeSpan delay, bool updated, IStoreReader head)
     {
         // No delay if the task left a drained or stopping node, if its machine was off or its host program has ended, or if it was replaced
         // because of a new spec. These are not failures.
@@ -107,7 +106,7 @@ internal static class RestartSupervisor
     }
 
     // The next two methods run after each change of a task. They use loops, because a lambda that captures variables needs memory.
-    private static ApiTask? NewestExcept(ApiTask task, SlotTasks slot)
+    private static ClusterTask? NewestExcept(ClusterTask task, SlotTasks slot)
     {
         for (int i = slot.All.Length - 1; i >= 0; i--)
         {
@@ -134,7 +133,7 @@ internal static class RestartSupervisor
     }
 
     // A task that no agent has cannot run. Do not wait for tasks on nodes that are down or removed.
-    internal static bool MayStillRun(ApiTask task, IStoreReader head) =>
+    internal static bool MayStillRun(ClusterTask task, IStoreReader head) =>
         task.ObservedState() is >= TaskState.Assigned and <= TaskState.Running
         && task.NodeId.Length > 0
         && head.Get<Node>(task.NodeId) is { } node
@@ -142,13 +141,13 @@ internal static class RestartSupervisor
 
     // Counts the earlier tasks of the same spec that ended without a request to stop, within the restart window. The restart delay does not
     // count into the window. Otherwise a window shorter than the delay would allow an unlimited number of attempts.
-    private static ulong Attempts(ApiTask task, RestartPolicy policy, SlotTasks slot)
+    private static ulong Attempts(ClusterTask task, RestartPolicy policy, SlotTasks slot)
     {
         TimeSpan window = policy.Window.OrDefault(TimeSpan.Zero);
         TimeSpan passed = TimeSpan.Zero;
-        ApiTask next = task;
+        ClusterTask next = task;
         ulong attempts = 0;
-        foreach (ApiTask earlier in slot.All.Reverse())
+        foreach (ClusterTask earlier in slot.All.Reverse())
         {
             if (earlier.Id == task.Id || !EndedByItself(earlier) || !Equals(earlier.SpecVersion, task.SpecVersion)
                 || SlotTasks.ByAge(earlier, task) > 0)

@@ -6,7 +6,6 @@ using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -26,8 +25,8 @@ internal static class ServiceCompletion
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(state);
-        var tasks = new List<ApiTask>();
-        foreach (ApiTask task in state.TasksByService(service.Id))
+        var tasks = new List<ClusterTask>();
+        foreach (ClusterTask task in state.TasksByService(service.Id))
         {
             if (!HasStopped(task))
             {
@@ -62,7 +61,7 @@ internal static class ServiceCompletion
 
     /// <summary>Gets whether a task has ended, or will never run because no agent has it.</summary>
     /// <returns>True if the task has stopped and no decision about a replacement is pending.</returns>
-    public static bool HasStopped(ApiTask task)
+    public static bool HasStopped(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
 

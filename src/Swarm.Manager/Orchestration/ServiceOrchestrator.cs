@@ -7,7 +7,6 @@ using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -66,7 +65,7 @@ internal abstract class ServiceOrchestrator : IController
             case Service service:
                 EnqueueChange(service);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 Enqueue(task.ServiceId, KeyOf(task));
                 break;
             case Node node when _services.Count > 0 && NodeRules.CanAffectTasks(change.Old as Node, change.New as Node):
@@ -108,12 +107,12 @@ internal abstract class ServiceOrchestrator : IController
     private protected abstract bool Handles(Service service);
 
     /// <summary>Gets the slot of a task of a service that this orchestrator handles.</summary>
-    private protected virtual SlotKey KeyOf(ApiTask task) => SlotKey.Of(task);
+    private protected virtual SlotKey KeyOf(ClusterTask task) => SlotKey.Of(task);
 
     /// <summary>Gets the slots to check even if they have no tasks.</summary>
     private protected virtual IEnumerable<SlotKey> PossibleSlots(IStoreReader head) => [];
 
-    private protected abstract IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key);
+    private protected abstract IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key);
 
     /// <summary>Decides the next change of a slot.</summary>
     private protected abstract SlotDecision Plan(ServiceEntry entry, SlotKey key, SlotTasks slot, IStoreReader head, DateTimeOffset now);
@@ -335,7 +334,7 @@ internal abstract class ServiceOrchestrator : IController
             }
         }
 
-        ApiTask? main = MayUpdate(entry, key, context.Head) ? step.Main : null;
+        ClusterTask? main = MayUpdate(entry, key, context.Head) ? step.Main : null;
         DateTimeOffset? due = _updates.CheckSlot(entry, key, slot, main, context.Head, context.Now);
         entry.Set(key, step.Info, slot.All.Length > 0);
         _due.Set(new SlotAddress(entry.Service.Id, key), due is null || step.Due < due ? step.Due ?? due : due);

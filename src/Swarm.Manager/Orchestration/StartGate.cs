@@ -6,7 +6,6 @@ using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -25,22 +24,22 @@ internal static class StartGate
         !UpdateRules.IsActive(service) && FindBlocking(service, state, isUpdate: true) is not null;
 
     /// <summary>Whether a task must still wait. The current settings of its service apply.</summary>
-    public static bool IsHeld(ApiTask task, Service service, IStoreReader state) =>
+    public static bool IsHeld(ClusterTask task, Service service, IStoreReader state) =>
         HasWaited(task) && FindBlocking(service, state) is not null;
 
     /// <summary>Whether a task had to wait for another service when it was created.</summary>
-    public static bool HasWaited(ApiTask task) => task.Annotations is { } own && own.Labels.ContainsKey(StartOrder.Label);
+    public static bool HasWaited(ClusterTask task) => task.Annotations is { } own && own.Labels.ContainsKey(StartOrder.Label);
 
     /// <summary>Whether a change can make a service ready.</summary>
     public static bool CanMakeReady(in StoreChange change)
     {
-        if (change.New is not ApiTask task)
+        if (change.New is not ClusterTask task)
         {
             return change.New is Service;
         }
 
         // A service that must complete does not wait for tasks that must no longer run.
-        var old = change.Old as ApiTask;
+        var old = change.Old as ClusterTask;
         return (task.ObservedState() is TaskState.Running or TaskState.Complete && old?.ObservedState() != task.ObservedState())
             || (task.DesiredState > TaskState.Complete && old?.DesiredState <= TaskState.Complete);
     }
@@ -67,7 +66,7 @@ internal static class StartGate
             return JobProgress.Of(service, state).HasSucceeded;
         }
 
-        IEnumerable<ApiTask> tasks = state.TasksByService(service.Id);
+        IEnumerable<ClusterTask> tasks = state.TasksByService(service.Id);
         if (!mustComplete && tasks.Any(static t => t.DesiredState <= TaskState.Running && t.ObservedState() == TaskState.Running))
         {
             return true;

@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -15,7 +14,7 @@ internal static class TaskFactory
 
     // A message creates an object for each of its collections. Most tasks never use them, but the garbage collector would copy them several
     // times. So new tasks share these empty collections. Nobody modifies them, because stored objects are immutable.
-    private static readonly ApiTask Empty = new();
+    private static readonly ClusterTask Empty = new();
     private static readonly Endpoint EmptyEndpoint = new();
 
     /// <summary>
@@ -34,21 +33,21 @@ internal static class TaskFactory
     /// <param name="desired">The desired state: RUNNING, COMPLETE for a job, or READY for a task that must wait.</param>
     /// <param name="now">The creation time.</param>
     /// <returns>A task in the state NEW.</returns>
-    public static ApiTask Create(
+    public static ClusterTask Create(
         string id, Service service, Cluster? cluster, ulong slot, string nodeId, TaskState desired, Timestamp now)
     {
         ArgumentNullException.ThrowIfNull(service);
-        ApiTask task = Empty.ShallowCopy();
+        ClusterTask task = Empty.ShallowCopy();
         task.Id = id;
         task.ServiceId = service.Id;
         task.ServiceAnnotations = service.Spec?.Annotations;
         task.Spec = service.Spec?.Task;
         task.SpecVersion = service.SpecVersion;
         task.Slot = slot;
-        task.JobIteration = service.IsJob() ? service.JobStatus?.JobIteration ?? new Api.Objects.Version() : null;
+        task.JobIteration = service.IsJob() ? service.JobStatus?.JobIteration ?? new ObjectVersion() : null;
         task.NodeId = nodeId;
         task.DesiredState = desired;
-        task.Status = new Api.Objects.TaskStatus { State = TaskState.New, Message = CreatedMessage, Timestamp = now };
+        task.Status = new ClusterTaskStatus { State = TaskState.New, Message = CreatedMessage, Timestamp = now };
         task.Endpoint = service.Spec?.Endpoint is { } endpoint ? EmptyEndpoint.WithSpec(endpoint) : EmptyEndpoint;
         task.LogDriver = service.Spec?.Task?.LogDriver ?? cluster?.Spec?.TaskDefaults?.LogDriver;
         return task;

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Work;
 
@@ -18,7 +17,7 @@ internal static class TransactionExtensions
     /// </summary>
     public static void SetDesiredState(this IStoreTransaction tx, string taskId, TaskState desired)
     {
-        if (tx.Get<ApiTask>(taskId) is { } task && task.DesiredState < desired)
+        if (tx.Get<ClusterTask>(taskId) is { } task && task.DesiredState < desired)
         {
             bool isLost = desired == TaskState.Shutdown && tx.Get<Node>(task.NodeId) is { } node && node.HasLost(task);
             tx.Update((isLost ? NodeReturn.Mark(task) : task).WithDesiredState(desired));
@@ -44,7 +43,7 @@ internal static class TransactionExtensions
 
         Cluster? cluster = tx.GetByName<Cluster>(SwarmDefaults.ClusterName);
         bool waits = canWait && StartGate.FindBlocking(service, tx) is not null;
-        ApiTask task = TaskFactory.Create(
+        ClusterTask task = TaskFactory.Create(
             tx.Ids.NewId(), service, cluster, key.ToTaskSlot(service), key.NodeId, waits ? TaskState.Ready : desired, tx.Now);
         bool hasFirstSlot = task.Slot == 0 && service.Spec?.ReplicatedJob is not null;
         if (restarts > 0 || waits || hasFirstSlot)

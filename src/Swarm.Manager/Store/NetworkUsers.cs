@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -42,7 +41,7 @@ public static class NetworkUsers
     /// <param name="state">The state of the cluster.</param>
     /// <param name="networkId">The id of the network.</param>
     /// <returns>
-    /// A <see cref="Service"/>, or a <see cref="Swarm.Api.Objects.Task"/>: a container that a user attached, or a task that an update
+    /// A <see cref="Service"/>, or a <see cref="ClusterTask"/>: a container that a user attached, or a task that an update
     /// has not replaced yet. Null if the network can be removed, or does not exist.
     /// </returns>
     internal static IStoreObject? FindUser(IStoreReader state, string networkId)
@@ -70,14 +69,14 @@ public static class NetworkUsers
 
     // Each node with tasks of a network is attached to the network, so only the tasks of these nodes are read. The tasks of a removed
     // service will stop, but the orchestrator may not have written this yet.
-    private static ApiTask? FindTask(IStoreReader state, string networkId) =>
+    private static ClusterTask? FindTask(IStoreReader state, string networkId) =>
         state.TasksByService("").FirstOrDefault(t => Uses(t, networkId))
         ?? state.All<Node>()
             .Where(n => n.Attachments.Any(a => a.Network?.Id == networkId))
             .SelectMany(n => state.TasksByNode(n.Id))
             .FirstOrDefault(t => Uses(t, networkId) && (t.ServiceId.Length == 0 || state.Get<Service>(t.ServiceId) is not null));
 
-    private static bool Uses(ApiTask task, string networkId) =>
+    private static bool Uses(ClusterTask task, string networkId) =>
         task.DesiredState <= TaskState.Complete
         && task.HoldsResources()
         && (task.Networks.Any(a => a.Network?.Id == networkId) || (task.Spec?.Networks.Any(a => a.Target == networkId) ?? false));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Work;
 
@@ -13,17 +13,17 @@ internal static class TaskFacts
     public const string RejectionMessage = "task rejected by constraint enforcer";
 
     /// <summary>Gets whether the constraint enforcer rejected the task. The task itself did not fail.</summary>
-    public static bool IsRejectedByManager(this ApiTask task) => task.ObservedState() == TaskState.Rejected && task.Status.Message == RejectionMessage;
+    public static bool IsRejectedByManager(this ClusterTask task) => task.ObservedState() == TaskState.Rejected && task.Status.Message == RejectionMessage;
 
     /// <summary>Adds a duration to a time. If the sum is too large, returns the maximum time.</summary>
     public static DateTimeOffset After(this DateTimeOffset time, TimeSpan span) =>
         span > DateTimeOffset.MaxValue - time ? DateTimeOffset.MaxValue : time + span;
 
     /// <summary>Gets the creation time of a task.</summary>
-    public static DateTimeOffset CreatedAt(this ApiTask task) => At(task.Meta?.CreatedAt ?? task.Status?.Timestamp);
+    public static DateTimeOffset CreatedAt(this ClusterTask task) => At(task.Meta?.CreatedAt ?? task.Status?.Timestamp);
 
     /// <summary>Gets the time of the current status: when the manager applied it, otherwise when the agent reported it.</summary>
-    public static DateTimeOffset StatusAt(this ApiTask task) =>
+    public static DateTimeOffset StatusAt(this ClusterTask task) =>
         At(task.Status?.AppliedAt ?? task.Status?.Timestamp ?? task.Meta?.UpdatedAt);
 
     private static DateTimeOffset At(Timestamp? time) => time.ToTime() ?? DateTimeOffset.UnixEpoch;

@@ -33,7 +33,7 @@ internal static class RevisionHistory
         ArgumentNullException.ThrowIfNull(tx);
         ArgumentNullException.ThrowIfNull(stored);
         Service updated = stored.WithSpec(spec);
-        updated.SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex };
+        updated.SpecVersion = new ObjectVersion { Index = tx.EntryIndex };
         updated.PreviousSpec = stored.Spec;
         updated.PreviousSpecVersion = stored.SpecVersion;
         updated.UpdateStatus = null;

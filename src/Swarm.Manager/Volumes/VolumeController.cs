@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
@@ -29,7 +28,7 @@ internal sealed class VolumeController : IController
     public void Initialize(IControllerInitContext context)
     {
         context.ForEach<Volume>(volume => Enqueue(volume, null));
-        context.ForEach<ApiTask>(Enqueue);
+        context.ForEach<ClusterTask>(Enqueue);
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
@@ -39,7 +38,7 @@ internal sealed class VolumeController : IController
             case Volume when change.New is Volume volume:
                 Enqueue(volume, change.Old as Volume);
                 break;
-            case ApiTask task when change.Old is not ApiTask old || change.New is null || old.HoldsResources() != task.HoldsResources()
+            case ClusterTask task when change.Old is not ClusterTask old || change.New is null || old.HoldsResources() != task.HoldsResources()
                 || old.NodeId != task.NodeId:
                 Enqueue(task);
                 break;
@@ -82,7 +81,7 @@ internal sealed class VolumeController : IController
 
     private static bool Drain(IControllerContext context, Volume volume)
     {
-        foreach (ApiTask task in volume.PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
+        foreach (ClusterTask task in volume.PublishStatus.SelectMany(s => context.Head.TasksByNode(s.NodeId))
             .Where(t => Uses(t, volume.Id) && t.DesiredState <= TaskState.Complete).ToList())
         {
             if (!context.TryUpdateOrSkip(task, tx => tx.SetDesiredState(task.Id, TaskState.Shutdown)))
@@ -98,7 +97,7 @@ internal sealed class VolumeController : IController
         context.Head.Get<Volume>(use.VolumeId) is not { } volume || Plan(volume, use.NodeId, context.Head) is not { } changed
         || context.TryUpdateOrSkip(volume, tx => tx.Update(changed));
 
-    private static bool Uses(ApiTask task, string volumeId) =>
+    private static bool Uses(ClusterTask task, string volumeId) =>
         task.HoldsResources() && task.ObservedState() >= TaskState.Assigned && task.GetVolumes().Any(v => v.Id == volumeId);
 
     private void Enqueue(Volume volume, Volume? old)
@@ -114,7 +113,7 @@ internal sealed class VolumeController : IController
         }
     }
 
-    private void Enqueue(ApiTask task)
+    private void Enqueue(ClusterTask task)
     {
         if (task.NodeId.Length > 0)
         {

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager.ControlApi;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Object = Swarm.Api.Objects.Object;
 
 namespace Swarm.Manager.Watching;
@@ -40,7 +39,7 @@ internal static class WatchEvents
             int size = watchEvent.CalculateSize();
             if (bytes > 0 && bytes + size > maxBytes)
             {
-                message.Version = new Api.Objects.Version { Index = known };
+                message.Version = new ObjectVersion { Index = known };
                 yield return message;
                 message = new WatchMessage();
                 bytes = 0;
@@ -52,7 +51,7 @@ internal static class WatchEvents
 
         if (bytes > 0)
         {
-            message.Version = new Api.Objects.Version { Index = item.Index };
+            message.Version = new ObjectVersion { Index = item.Index };
             yield return message;
         }
     }
@@ -62,7 +61,7 @@ internal static class WatchEvents
         Node x => new Object { Node = x },
         Service x => new Object { Service = x },
         Network x => new Object { Network = x },
-        ApiTask x => new Object { Task = x },
+        ClusterTask x => new Object { Task = x },
         Cluster x => new Object { Cluster = Redaction.Cluster(x) },
         Secret x => new Object { Secret = Redaction.Secret(x) },
         Resource x => new Object { Resource = x },

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using By = Swarm.Api.SelectBy.ByOneofCase;
 
 namespace Swarm.Manager.Watching;
@@ -67,10 +66,10 @@ internal sealed class WatchFilter
         By.Custom => o => Indices(o).Any(i => i.Key == by.Custom.Index && i.Val == by.Custom.Value),
         By.CustomPrefix =>
             o => Indices(o).Any(i => i.Key == by.CustomPrefix.Index && i.Val.StartsWith(by.CustomPrefix.Value, StringComparison.Ordinal)),
-        By.ServiceId when kind == ObjectKind.Task => o => ((ApiTask)o).ServiceId == by.ServiceId,
-        By.NodeId when kind == ObjectKind.Task => o => ((ApiTask)o).NodeId == by.NodeId,
-        By.Slot when kind == ObjectKind.Task => o => ((ApiTask)o).ServiceId == by.Slot.ServiceId && ((ApiTask)o).Slot == by.Slot.Slot,
-        By.DesiredState when kind == ObjectKind.Task => o => ((ApiTask)o).DesiredState == by.DesiredState,
+        By.ServiceId when kind == ObjectKind.Task => o => ((ClusterTask)o).ServiceId == by.ServiceId,
+        By.NodeId when kind == ObjectKind.Task => o => ((ClusterTask)o).NodeId == by.NodeId,
+        By.Slot when kind == ObjectKind.Task => o => ((ClusterTask)o).ServiceId == by.Slot.ServiceId && ((ClusterTask)o).Slot == by.Slot.Slot,
+        By.DesiredState when kind == ObjectKind.Task => o => ((ClusterTask)o).DesiredState == by.DesiredState,
         By.Role when kind == ObjectKind.Node => o => ((Node)o).Role == by.Role,
         By.Membership when kind == ObjectKind.Node =>
             o => (((Node)o).Spec?.Membership ?? NodeSpec.Types.Membership.Pending) == by.Membership,
@@ -83,7 +82,7 @@ internal sealed class WatchFilter
         Node x => x.Spec?.Annotations,
         Service x => x.Spec?.Annotations,
         Network x => x.Spec?.Annotations,
-        ApiTask x => x.Annotations,
+        ClusterTask x => x.Annotations,
         Cluster x => x.Spec?.Annotations,
         Secret x => x.Spec?.Annotations,
         Config x => x.Spec?.Annotations,

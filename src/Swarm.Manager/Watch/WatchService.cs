@@ -123,7 +123,7 @@ internal sealed class WatchService : Watch.WatchBase, IAsyncDisposable, IStartab
         }
 
         IReadOnlyList<FeedItem> missed = known < reached ? await GetMissedChangesAsync(known, reached, cancellation) : [];
-        await messages.WriteAsync(new WatchMessage { Version = new Api.Objects.Version { Index = known } }, CancellationToken.None);
+        await messages.WriteAsync(new WatchMessage { Version = new ObjectVersion { Index = known } }, CancellationToken.None);
         foreach (FeedItem item in missed)
         {
             await SendChangesAsync(item);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using DeviceMapping = Docker.DotNet.Models.DeviceMapping;
 using MountType = Swarm.Api.Mount.Types.Type;
 
@@ -21,7 +21,7 @@ internal static class ClusterMounts
     /// <exception cref="TaskControllerException">Fatal: the managers selected no volume for a mount. Temporary: a volume is not available
     /// yet.</exception>
     public static ContainerSpec Resolve(
-        ApiTask task, ContainerSpec spec, ContainerPlanContext context, out IReadOnlyList<DeviceMapping> devices)
+        ClusterTask task, ContainerSpec spec, ContainerPlanContext context, out IReadOnlyList<DeviceMapping> devices)
     {
         List<DeviceMapping> found = [];
         devices = found;
@@ -50,7 +50,7 @@ internal static class ClusterMounts
         return spec.WithMounts(mounts);
     }
 
-    private static Mount ToBind(ApiTask task, Mount mount, ITaskDependencies dependencies)
+    private static Mount ToBind(ClusterTask task, Mount mount, ITaskDependencies dependencies)
     {
         VolumeAttachment volume = task.GetVolumes().FirstOrDefault(v => v.Target == mount.Target)
             ?? throw new TaskControllerException($"mount at '{mount.Target}': the managers selected no cluster volume for {mount.Source}");

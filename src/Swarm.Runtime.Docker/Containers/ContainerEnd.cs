@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Docker.DotNet.Models;
+using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Engine;
 
@@ -14,7 +14,7 @@ internal static class ContainerEnd
     private const int MaxProbeText = 200;
 
     /// <summary>Gets whether the labels of a container show that it belongs to a task.</summary>
-    public static bool BelongsTo(IDictionary<string, string>? labels, ApiTask task) =>
+    public static bool BelongsTo(IDictionary<string, string>? labels, ClusterTask task) =>
         labels is not null
         && labels.TryGetValue(ContainerLabels.Owner, out string? owner) && owner == task.NodeId
         && labels.TryGetValue(ContainerLabels.TaskId, out string? id) && id == task.Id;

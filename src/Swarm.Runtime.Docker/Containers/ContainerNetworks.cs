@@ -2,8 +2,8 @@
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using System.Net.Sockets;
 using Docker.DotNet.Models;
+using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Networks;
-using ApiTask = Swarm.Api.Objects.Task;
 using NetworkAttachment = Swarm.Api.Objects.NetworkAttachment;
 
 namespace Swarm.Runtime.Docker.Containers;
@@ -17,7 +17,7 @@ internal static class ContainerNetworks
     /// <summary>Gets the networks that the container of a task joins, in this order.</summary>
     /// <param name="task">The task.</param>
     /// <param name="cluster">The networks of the cluster, with their names in the engine.</param>
-    public static IReadOnlyList<ContainerJoin> Of(ApiTask task, IReadOnlyList<ContainerNetwork> cluster) =>
+    public static IReadOnlyList<ContainerJoin> Of(ClusterTask task, IReadOnlyList<ContainerNetwork> cluster) =>
     [
         .. cluster.Select(network => new ContainerJoin(network.Name, Endpoint(task, network))),
         .. task.Networks.Where(static a => a.Network?.Spec is not null && LocalNetworks.IsPredefined(a.Network))
@@ -50,7 +50,7 @@ internal static class ContainerNetworks
         }
     }
 
-    private static EndpointSettings Endpoint(ApiTask task, ContainerNetwork network)
+    private static EndpointSettings Endpoint(ClusterTask task, ContainerNetwork network)
     {
         NetworkAttachment attachment = task.Networks.FirstOrDefault(a => a.Network?.Id == network.Id);
         var options = new SortedDictionary<string, string>(attachment?.DriverAttachmentOpts ?? [], StringComparer.Ordinal);
@@ -73,7 +73,7 @@ internal static class ContainerNetworks
         };
     }
 
-    private static IEnumerable<string> GetNames(ApiTask task, NetworkAttachment attachment) =>
+    private static IEnumerable<string> GetNames(ClusterTask task, NetworkAttachment attachment) =>
         (attachment?.Aliases ?? []).Append(task.ServiceAnnotations?.Name ?? "").Where(static n => n.Length > 0).Distinct(StringComparer.Ordinal);
 
     private static string AddressOf(ContainerNetwork network, AddressFamily family) =>

@@ -4,9 +4,9 @@ using System.Globalization;
 using Docker.DotNet.Models;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Secrets;
-using ApiTask = Swarm.Api.Objects.Task;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 using EngineMount = Docker.DotNet.Models.Mount;
 using PortConfig = Swarm.Api.PortConfig;
@@ -24,7 +24,7 @@ internal static partial class ContainerPlanner
     /// <summary>Creates the plan for the container of a task.</summary>
     /// <exception cref="TaskControllerException">Fatal: the specification is invalid, or this engine does not support it. Temporary: a
     /// secret or config has not arrived yet.</exception>
-    public static ContainerPlan Plan(ApiTask task, ContainerPlanContext context)
+    public static ContainerPlan Plan(ClusterTask task, ContainerPlanContext context)
     {
         ContainerSpec spec = task.Spec?.Container ?? throw new TaskControllerException("the specification contains no container");
         ImageReference image = spec.Image.Length == 0 ? throw new TaskControllerException("the specification contains no image")
@@ -76,7 +76,7 @@ internal static partial class ContainerPlanner
             ? TimeSpan.FromSeconds(Math.Ceiling(Math.Min(grace.TotalSeconds, DockerServices.MaxGrace.TotalSeconds)))
             : null;
 
-    private static HostConfig Host(ApiTask task, ContainerSpec spec, ContainerPlanContext context)
+    private static HostConfig Host(ClusterTask task, ContainerSpec spec, ContainerPlanContext context)
     {
         var host = new HostConfig
         {
@@ -123,7 +123,7 @@ internal static partial class ContainerPlanner
             return words.Skip(1).Select(name => $"{name}:{words[0]}");
         }));
 
-    private static List<string>? Environment(ApiTask task, ContainerSpec spec, ContainerPlanContext context)
+    private static List<string>? Environment(ClusterTask task, ContainerSpec spec, ContainerPlanContext context)
     {
         TaskTemplate template = new TemplatedDependencies(context.Dependencies, task, spec.Env, context.Node).CreateVariableTemplate();
         List<string> variables = [.. spec.Env.Select(template.ExpandVariable)];
@@ -154,7 +154,7 @@ internal static partial class ContainerPlanner
         };
     }
 
-    private static void PutPorts(ApiTask task, CreateContainerParameters create)
+    private static void PutPorts(ClusterTask task, CreateContainerParameters create)
     {
         foreach (PortConfig port in task.Endpoint?.Ports ?? [])
         {

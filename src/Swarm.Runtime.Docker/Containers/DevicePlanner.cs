@@ -2,7 +2,7 @@
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using System.Text.RegularExpressions;
 using Docker.DotNet.Models;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -20,7 +20,7 @@ internal static partial class DevicePlanner
     private const char PathSeparator = '+';
 
     /// <summary>Adds the devices of a task to the request for its container.</summary>
-    public static void Put(ApiTask task, IEnumerable<DeviceMapping> volumes, HostConfig host)
+    public static void Put(ClusterTask task, IEnumerable<DeviceMapping> volumes, HostConfig host)
     {
         string[] names = [.. ClaimedResources.GetNames(task).Distinct(StringComparer.Ordinal)];
         DeviceMapping[] files =
@@ -56,7 +56,7 @@ internal static partial class DevicePlanner
     }
 
     /// <summary>Checks whether a task needs devices that only newer engines can provide.</summary>
-    public static bool NeedsRequests(ApiTask task) =>
+    public static bool NeedsRequests(ClusterTask task) =>
         ClaimedResources.GetNames(task).Any(static name => InterfaceDevice().IsMatch(name) || Gpu().IsMatch(name));
 
     [GeneratedRegex(@"^[A-Za-z0-9][A-Za-z0-9.-]*/[A-Za-z0-9_-]+=[A-Za-z0-9_.:-]+\z")]

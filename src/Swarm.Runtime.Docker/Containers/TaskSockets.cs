@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using Docker.DotNet.Models;
+using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Containers;
@@ -16,7 +16,7 @@ namespace Swarm.Runtime.Docker.Containers;
 internal sealed class TaskSockets(Uri engine, string? api)
 {
     /// <summary>Gets whether a task mounts the socket.</summary>
-    public bool IsNeeded(ApiTask task) =>
+    public bool IsNeeded(ClusterTask task) =>
         task.Spec?.Container?.Mounts.Any(m => m.Type == MountType.Bind && IsReplaced(m.Source)) == true;
 
     /// <summary>Replaces the mounts of the socket by a copy for this task, and creates the copy.</summary>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Containers;
@@ -9,7 +9,7 @@ namespace Swarm.Runtime.Docker.Containers;
 /// <param name="Feature">The name of the feature for error messages.</param>
 /// <param name="Since">The first API version with this feature. Older engines ignore it without an error.</param>
 /// <param name="IsUsed">Checks whether a task uses the feature.</param>
-internal sealed record VersionGate(string Feature, EngineApiVersion Since, Func<ApiTask, bool> IsUsed);
+internal sealed record VersionGate(string Feature, EngineApiVersion Since, Func<ClusterTask, bool> IsUsed);
 
 /// <summary>
 /// The features that older engines do not support, from the change log of the Engine API. Features with another form for older engines are
@@ -45,7 +45,7 @@ internal static class VersionGates
 
     /// <summary>Checks that the engine supports all features of a task.</summary>
     /// <exception cref="TaskControllerException">Fatal: a feature is missing. The message contains the required version.</exception>
-    public static void Check(ApiTask task, EngineApiVersion engine)
+    public static void Check(ClusterTask task, EngineApiVersion engine)
     {
         if (engine < EngineApiVersion.Oldest)
         {
@@ -64,14 +64,14 @@ internal static class VersionGates
     private static TaskControllerException Rejection(string feature, EngineApiVersion since, EngineApiVersion engine) =>
         new($"{feature} needs Docker Engine API {since} or newer, but this node uses API {engine}");
 
-    private static ContainerSpec Of(ApiTask task) => task.Spec.Container;
+    private static ContainerSpec Of(ClusterTask task) => task.Spec.Container;
 
-    private static IEnumerable<PortConfig> HostPorts(ApiTask task) =>
+    private static IEnumerable<PortConfig> HostPorts(ClusterTask task) =>
         (task.Endpoint?.Ports ?? []).Where(static port => port.PublishMode == PortConfig.Types.PublishMode.Host);
 
-    private static bool AnyBind(ApiTask task, Func<Api.Mount.Types.BindOptions, bool> uses) =>
+    private static bool AnyBind(ClusterTask task, Func<Api.Mount.Types.BindOptions, bool> uses) =>
         Of(task).Mounts.Any(mount => mount.Type == MountType.Bind && mount.BindOptions is { } options && uses(options));
 
-    private static bool AnyVolume(ApiTask task, Func<Api.Mount.Types.VolumeOptions, bool> uses) =>
+    private static bool AnyVolume(ClusterTask task, Func<Api.Mount.Types.VolumeOptions, bool> uses) =>
         Of(task).Mounts.Any(mount => mount.Type == MountType.Volume && mount.VolumeOptions is { } options && uses(options));
 }

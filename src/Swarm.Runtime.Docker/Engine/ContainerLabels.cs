@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -29,7 +28,7 @@ internal static class ContainerLabels
     public const string ServiceName = "com.docker.swarm.service.name";
 
     /// <summary>Combines the labels of the specification, the task and the system. Later ones override earlier ones.</summary>
-    public static SortedDictionary<string, string> Of(ApiTask task, ContainerSpec spec, string ownerNodeId, string driver)
+    public static SortedDictionary<string, string> Of(ClusterTask task, ContainerSpec spec, string ownerNodeId, string driver)
     {
         var labels = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach ((string key, string value) in spec.Labels)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Docker.Attachments;
 
@@ -10,7 +10,7 @@ namespace Swarm.Runtime.Docker.Attachments;
 /// </summary>
 /// <param name="task">The task.</param>
 /// <param name="containers">The ids of users' containers. They are known a moment after the task is running.</param>
-internal sealed class AttachmentController(ApiTask task, AttachedContainers containers)
+internal sealed class AttachmentController(ClusterTask task, AttachedContainers containers)
     : TaskControllerBase(task), IContainerStatusSource, ITaskStatusNotifier
 {
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

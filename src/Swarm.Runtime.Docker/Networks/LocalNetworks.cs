@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #nullable disable warnings // The client's models have no nullable annotations, but almost all fields can be null.
 using Docker.DotNet.Models;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Network = Swarm.Api.Objects.Network;
 using NetworkSpec = Swarm.Api.NetworkSpec;
 
@@ -15,7 +15,7 @@ namespace Swarm.Runtime.Docker.Networks;
 internal static class LocalNetworks
 {
     /// <summary>Gets the networks of a task. The predefined networks are not included, because each engine has them.</summary>
-    public static IEnumerable<ContainerNetwork> Of(ApiTask task) =>
+    public static IEnumerable<ContainerNetwork> Of(ClusterTask task) =>
         from attachment in task.Networks
         let network = attachment.Network
         where network?.Spec is not null && network.IsNodeLocal() && !IsPredefined(network)

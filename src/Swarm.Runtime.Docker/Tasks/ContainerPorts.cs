@@ -2,7 +2,7 @@
 using System.Globalization;
 using Docker.DotNet.Models;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 using PortStatus = Swarm.Api.PortStatus;
 using PortConfig = Swarm.Api.PortConfig;
 
@@ -11,7 +11,7 @@ namespace Swarm.Runtime.Docker.Engine;
 /// <summary>Gets the host ports that forward to a container.</summary>
 internal static class ContainerPorts
 {
-    public static PortStatus? Of(ContainerInspectResponse container, ApiTask task)
+    public static PortStatus? Of(ContainerInspectResponse container, ClusterTask task)
     {
         var status = new PortStatus();
         foreach ((string key, IList<PortBinding>? bindings) in (container.NetworkSettings?.Ports ?? new Dictionary<string, IList<PortBinding>>())
@@ -43,7 +43,7 @@ internal static class ContainerPorts
     }
 
     // A container port can be published several times. A port that the engine selected cannot belong to an entry with a fixed port.
-    private static string NameOf(ApiTask task, uint target, PortConfig.Types.Protocol protocol, uint published) =>
+    private static string NameOf(ClusterTask task, uint target, PortConfig.Types.Protocol protocol, uint published) =>
         (task.Endpoint?.Ports ?? [])
             .Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && p.TargetPort == target && p.Protocol == protocol)
             .MinBy(p => p.PublishedPort == published ? 0 : p.PublishedPort == 0 ? 1 : 2)?.Name ?? "";

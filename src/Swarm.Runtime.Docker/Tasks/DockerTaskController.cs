@@ -8,25 +8,24 @@ using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 using ContainerStatus = Swarm.Api.ContainerStatus;
 using PortStatus = Swarm.Api.PortStatus;
 
 namespace Swarm.Runtime.Docker;
 
 /// <summary>Controls the container of one task. Reads all state from the engine, so a new controller can continue at any time.</summary>
-internal sealed partial class DockerTaskController(ApiTask task, ITaskDependencies dependencies, DockerServices services)
+internal sealed partial class DockerTaskController(ClusterTask task, ITaskDependencies dependencies, DockerServices services)
     : ITaskController, ITaskLogSource, ITaskExecSource, ITaskUsageSource, IContainerStatusSource, IPortStatusSource
 {
     private readonly CancellationTokenSource _closed = new();
     private readonly TaskContainer _container = new(task, services);
-    private ApiTask _task = task;
+    private ClusterTask _task = task;
     private bool _isClosed;
 
     // The reason why the container must stop. Empty if it is healthy.
     private string _unhealthy = "";
 
-    public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default)
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         CheckOpen();
         _task = task;

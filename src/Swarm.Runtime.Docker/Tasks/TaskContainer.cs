@@ -2,9 +2,9 @@
 using System.Net;
 using Docker.DotNet;
 using Docker.DotNet.Models;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Engine;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Containers;
 
@@ -15,7 +15,7 @@ namespace Swarm.Runtime.Docker.Containers;
 /// </summary>
 /// <param name="task">The task. Only its name and its ids are used.</param>
 /// <param name="services">The engine.</param>
-internal sealed class TaskContainer(ApiTask task, DockerServices services)
+internal sealed class TaskContainer(ClusterTask task, DockerServices services)
 {
     private const int MaxNameConflictChecks = 100;
     private const int MaxOtherContainers = 5;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Secrets;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker;
 
@@ -13,7 +13,7 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
         ? SecretsFiles.DirectoryOf(given, nodeId)
         : engineIsHere && nodeId.Length > 0 ? SecretsFiles.FindMemory(nodeId) : null;
 
-    public void Write(ContainerPlan plan, ApiTask task)
+    public void Write(ContainerPlan plan, ClusterTask task)
     {
         if (plan.Files.Count > 0 && DirectoryOf(task.NodeId) is { } root)
         {
@@ -46,6 +46,6 @@ internal sealed class TaskFiles(string? given, bool engineIsHere, TaskSockets so
     }
 
     /// <summary>True if the task uses files. They are in memory, so they are lost after a restart of the machine.</summary>
-    public bool IsNeeded(ApiTask task) =>
+    public bool IsNeeded(ClusterTask task) =>
         (task.Spec?.Container is { } spec && spec.Secrets.Count + spec.Configs.Count > 0) || sockets.IsNeeded(task);
 }

@@ -6,7 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -100,7 +99,7 @@ public sealed class InProcessExecutor : ExecutorBase
     }
 
     /// <inheritdoc/>
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
     {
         InProcessRun run;
         lock (_lock)

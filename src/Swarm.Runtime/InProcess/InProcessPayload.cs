@@ -2,7 +2,7 @@
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api.Ext;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
@@ -14,7 +14,7 @@ internal static class InProcessPayload
 
     /// <summary>Reads and validates the specification.</summary>
     /// <exception cref="TaskControllerException">The payload is not an <see cref="InProcessSpec"/>, or a value is invalid.</exception>
-    public static InProcessSpec Read(ApiTask task)
+    public static InProcessSpec Read(ClusterTask task)
     {
         InProcessSpec? spec;
         try
@@ -37,7 +37,7 @@ internal static class InProcessPayload
     }
 
     /// <summary>Reads the specification. Returns null if <see cref="Read"/> would throw.</summary>
-    public static InProcessSpec? TryRead(ApiTask task)
+    public static InProcessSpec? TryRead(ClusterTask task)
     {
         try
         {
@@ -49,7 +49,7 @@ internal static class InProcessPayload
         }
     }
 
-    private static InProcessSpec? Unpack(ApiTask task) =>
+    private static InProcessSpec? Unpack(ClusterTask task) =>
         task.Spec.Generic.Payload?.TryUnpack(out InProcessSpec spec) == true ? spec : null;
 
     // Checks the fields, because a duration outside its valid range cannot be converted.

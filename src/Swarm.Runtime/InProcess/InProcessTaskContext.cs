@@ -4,8 +4,8 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -18,7 +18,7 @@ public sealed class InProcessTaskContext
     private readonly ITaskDependencies _dependencies;
     private Lazy<ConfigurationRoot>? _configuration;
 
-    internal InProcessTaskContext(ApiTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
+    internal InProcessTaskContext(ClusterTask task, InProcessSpec spec, InProcessRun run, ITaskDependencies dependencies, TimeProvider time)
     {
         Task = task;
         _run = run;
@@ -30,7 +30,7 @@ public sealed class InProcessTaskContext
     }
 
     /// <summary>The definition of the task at its start. Do not change it.</summary>
-    public ApiTask Task { get; }
+    public ClusterTask Task { get; }
 
     /// <summary>The name of the task. It contains the service, the slot or node, and the task id.</summary>
     public string TaskName => TaskNaming.Name(Task);

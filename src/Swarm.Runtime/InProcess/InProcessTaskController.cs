@@ -1,16 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
 /// <summary>Controls the work of one task inside the host program.</summary>
 internal sealed class InProcessTaskController(
-    InProcessExecutor executor, ApiTask task, ITaskDependencies dependencies, InProcessRun run)
+    InProcessExecutor executor, ClusterTask task, ITaskDependencies dependencies, InProcessRun run)
     : ITaskController, ITaskLogSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier
 {
-    private ApiTask _task = task;
+    private ClusterTask _task = task;
     private bool _closed;
 
     public event EventHandler? StatusChanged
@@ -19,7 +19,7 @@ internal sealed class InProcessTaskController(
         remove => run.StatusChanged -= value;
     }
 
-    public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default) => Call(() => _task = task);
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => Call(() => _task = task);
 
     public Task PrepareAsync(CancellationToken cancellationToken = default) => Call(() =>
     {

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
@@ -24,14 +24,14 @@ public interface ITaskNetworks
     /// </returns>
     /// <exception cref="TaskControllerException">Temporary error: this node does not know a network yet. Fatal error: this node cannot
     /// connect tasks to networks.</exception>
-    Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default);
+    Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
     /// <summary>Gets the networks that the container of a task must join. Executors of containers use it.</summary>
     /// <param name="task">The task. Do not change it.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The networks, in the order in which the container must join them. Empty if the task uses no network of the cluster.</returns>
     /// <exception cref="TaskControllerException">The same errors as for <see cref="CreateNamespaceAsync"/>.</exception>
-    Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default);
+    Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
     /// <summary>
     /// Waits until no node sends new connections to a task. Call this method before the task is stopped. Open connections continue.
@@ -39,7 +39,7 @@ public interface ITaskNetworks
     /// <param name="task">The task. Do not change it.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>Completes immediately if the task has no networks. Completes after a time limit if a node does not respond.</returns>
-    Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default);
+    Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default);
 
     /// <summary>Removes the connections of a task after its work has ended. Does nothing if the task has none.</summary>
     /// <param name="taskId">The id of the task.</param>

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
@@ -14,24 +14,24 @@ internal sealed class NoTaskNetworks : ITaskNetworks
     /// <summary>The only instance.</summary>
     public static NoTaskNetworks Instance { get; } = new();
 
-    public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default)
+    public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         Check(task);
         return Task.FromResult<TaskNamespace?>(null);
     }
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default)
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         Check(task);
         return Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
     }
 
-    public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
+    public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     // Networks without addresses exist on each node.
-    private static void Check(ApiTask task)
+    private static void Check(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         if (task.Networks.FirstOrDefault(static n => n.Addresses.Count > 0) is { } attachment)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime;
 
@@ -17,7 +17,7 @@ public static class ClaimedResources
     /// One variable for each kind, sorted by name: <c>DOCKER_RESOURCE_GPU=GPU-1,GPU-2</c> for resources with names, and
     /// <c>DOCKER_RESOURCE_SSD=2</c> for counted resources.
     /// </returns>
-    public static IEnumerable<string> ToVariables(ApiTask task)
+    public static IEnumerable<string> ToVariables(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.AssignedGenericResources
@@ -33,7 +33,7 @@ public static class ClaimedResources
     /// <summary>Gets the names of the resources that have a name.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The names in the order in which the node lists them.</returns>
-    public static IEnumerable<string> GetNames(ApiTask task)
+    public static IEnumerable<string> GetNames(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.AssignedGenericResources

@@ -8,7 +8,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -102,7 +101,7 @@ public sealed class ProcessExecutor : ExecutorBase, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
     {
         CheckId(task);
 

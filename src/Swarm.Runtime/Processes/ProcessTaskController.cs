@@ -2,21 +2,21 @@
 using System.Runtime.CompilerServices;
 using Swarm.Api;
 using Swarm.Api.Ext;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Process;
 
 /// <summary>Controls the processes of one task.</summary>
-internal sealed class ProcessTaskController(ApiTask task, ITaskDependencies dependencies, ProcessExecutor executor)
+internal sealed class ProcessTaskController(ClusterTask task, ITaskDependencies dependencies, ProcessExecutor executor)
     : ITaskController, ITaskLogSource, ITaskExecSource, ITaskUsageSource, IContainerStatusSource, IPortStatusSource, ITaskStatusNotifier
 {
-    private ApiTask _task = task;
+    private ClusterTask _task = task;
     private ProcessRun? _run;
     private bool _closed;
 
     public event EventHandler? StatusChanged;
 
-    public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default) => CallAsync(_ =>
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => CallAsync(_ =>
     {
         _task = task;
         return Task.CompletedTask;
@@ -108,7 +108,7 @@ internal sealed class ProcessTaskController(ApiTask task, ITaskDependencies depe
 
     private void OnStatusChanged(object? sender, EventArgs e) => StatusChanged?.Invoke(this, e);
 
-    private ApiTask Expand(out ITaskDependencies expanded)
+    private ClusterTask Expand(out ITaskDependencies expanded)
     {
         ProcessSpec spec = ProcessPlanner.ReadSpec(_task);
         NodeDescription node = executor.TemplateNode;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -14,7 +13,7 @@ public static class TaskReferences
     /// <returns>The secrets. Do not change them.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the node does not have one of the secrets, or does not have it
     /// yet.</exception>
-    public static IEnumerable<Secret> Secrets(ApiTask task, ITaskDependencies dependencies) =>
+    public static IEnumerable<Secret> Secrets(ClusterTask task, ITaskDependencies dependencies) =>
         Referenced(task, ResourceType.Secret).Select(id => dependencies.GetSecret(id) ?? throw Missing("secret", id));
 
     /// <summary>Gets the configs that the task uses, in the order of its specification.</summary>
@@ -23,10 +22,10 @@ public static class TaskReferences
     /// <returns>The configs. Do not change them.</returns>
     /// <exception cref="TaskControllerException">Temporary error: the node does not have one of the configs, or does not have it
     /// yet.</exception>
-    public static IEnumerable<Config> Configs(ApiTask task, ITaskDependencies dependencies) =>
+    public static IEnumerable<Config> Configs(ClusterTask task, ITaskDependencies dependencies) =>
         Referenced(task, ResourceType.Config).Select(id => dependencies.GetConfig(id) ?? throw Missing("config", id));
 
-    private static IEnumerable<string> Referenced(ApiTask task, ResourceType type) =>
+    private static IEnumerable<string> Referenced(ClusterTask task, ResourceType type) =>
         (task.Spec?.ResourceReferences ?? [])
         .Where(reference => reference.ResourceType == type)
         .Select(static reference => reference.ResourceId);

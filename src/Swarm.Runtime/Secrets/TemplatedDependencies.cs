@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime;
 
@@ -15,7 +14,7 @@ namespace Swarm.Runtime;
 /// <param name="task">The task.</param>
 /// <param name="environment">The variables of the specification, in the form NAME=VALUE.</param>
 /// <param name="node">The host name and platform of the node. Null if unknown.</param>
-internal sealed class TemplatedDependencies(ITaskDependencies source, ApiTask task, IEnumerable<string> environment, NodeDescription? node)
+internal sealed class TemplatedDependencies(ITaskDependencies source, ClusterTask task, IEnumerable<string> environment, NodeDescription? node)
     : ITaskDependencies
 {
     /// <inheritdoc/>

@@ -3,7 +3,6 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -40,7 +39,7 @@ internal sealed class RequiredDrivers
     private readonly string _runtime;
     private readonly bool _isContainer;
 
-    public RequiredDrivers(ApiTask task)
+    public RequiredDrivers(ClusterTask task)
     {
         TaskSpec? spec = task.Spec;
         _isContainer = spec?.RuntimeCase != TaskSpec.RuntimeOneofCase.Generic;

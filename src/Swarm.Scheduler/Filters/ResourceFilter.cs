@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
@@ -64,7 +64,7 @@ internal sealed class ResourceShortage(string name, Int128 needed, Func<NodeInfo
     public int Nodes { get; private set; }
 
     /// <summary>Gets all resources that a task reserves.</summary>
-    public static ResourceShortage[] Of(ApiTask task)
+    public static ResourceShortage[] Of(ClusterTask task)
     {
         if (task.Spec?.Resources?.Reservations is null)
         {

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
 /// <summary>The requirements of a task, in the form that the filters need. Each part is read from the task once.</summary>
-internal sealed class TaskRequirements(ApiTask task)
+internal sealed class TaskRequirements(ClusterTask task)
 {
     private ResourceShortage[]? _resources;
     private RequiredDrivers? _drivers;

@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -23,7 +22,7 @@ internal sealed class NetworkTaskCounts
     /// Gets the id and the name of each network that connects the tasks of several nodes. The network for published ports is not included:
     /// each kind of node forwards connections to its own tasks.
     /// </summary>
-    public static IEnumerable<(string Id, string Name)> NetworksOf(ApiTask task)
+    public static IEnumerable<(string Id, string Name)> NetworksOf(ClusterTask task)
     {
         foreach (NetworkAttachment attachment in task.Networks)
         {
@@ -35,7 +34,7 @@ internal sealed class NetworkTaskCounts
     }
 
     /// <summary>Adds the networks of a task (sign 1) or removes them (sign -1).</summary>
-    public void Book(ApiTask task, NetworkReach reach, int sign)
+    public void Book(ClusterTask task, NetworkReach reach, int sign)
     {
         if (task.Networks.Count == 0 || reach is NetworkReach.None or NetworkReach.All)
         {

@@ -3,7 +3,6 @@ using System.Numerics;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -110,7 +109,7 @@ public sealed class NodeInfo
     /// <summary>Gets the number of tasks of one service that still run, but are not in <see cref="ActiveTasksOf"/> because they end soon.</summary>
     internal int EndingTasksOf(string serviceId) => _endingByService?.GetValueOrDefault(serviceId) ?? 0;
 
-    internal IReadOnlyList<GenericResource> ChooseGenericResources(ApiTask task) =>
+    internal IReadOnlyList<GenericResource> ChooseGenericResources(ClusterTask task) =>
         TaskDemands.Generic(task) is { Count: > 0 } demands ? _generic.Choose(Node.Description?.Resources, demands) : [];
 
     internal void SetNode(Node node)
@@ -135,7 +134,7 @@ public sealed class NodeInfo
     }
 
     /// <summary>Adds the resources of a task (sign 1) or removes them (sign -1).</summary>
-    internal void Book(ApiTask task, int sign)
+    internal void Book(ClusterTask task, int sign)
     {
         HeldTasks += sign;
         _reservedNanoCpus += sign * (Int128)TaskDemands.NanoCpus(task);

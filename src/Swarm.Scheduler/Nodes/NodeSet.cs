@@ -5,7 +5,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -140,7 +139,7 @@ public sealed class NodeSet
     /// <param name="task">The new version of the task.</param>
     /// <param name="now">The current time. It is also the time of a failure that has no time.</param>
     /// <returns>The resources that became free.</returns>
-    public NodeChange AddOrUpdateTask(ApiTask task, DateTimeOffset now)
+    public NodeChange AddOrUpdateTask(ClusterTask task, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(task);
         AddFailure(task, now);
@@ -225,7 +224,7 @@ public sealed class NodeSet
     /// <summary>Gets a number for a group of tasks that is placed now. See <see cref="NodeInfo.LastGroup"/>.</summary>
     internal long NextGroupNumber() => ++_groups;
 
-    private void AddFailure(ApiTask task, DateTimeOffset now)
+    private void AddFailure(ClusterTask task, DateTimeOffset now)
     {
         if (!TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
@@ -240,7 +239,7 @@ public sealed class NodeSet
         Failures.Add(node, version, task.Id, at < now ? at : now, now);
     }
 
-    private static bool UseSameResources(ApiTask held, ApiTask task) =>
+    private static bool UseSameResources(ClusterTask held, ClusterTask task) =>
         ReferenceEquals(held, task)
         || ((ReferenceEquals(held.Spec, task.Spec) || Equals(held.Spec?.Resources, task.Spec?.Resources))
             && (ReferenceEquals(held.AssignedGenericResources, task.AssignedGenericResources)
@@ -335,7 +334,7 @@ public sealed class NodeSet
         }
     }
 
-    private sealed class Placed(NodeInfo node, ApiTask task, bool isActive)
+    private sealed class Placed(NodeInfo node, ClusterTask task, bool isActive)
     {
         public NodeInfo Node { get; } = node;
 
@@ -343,7 +342,7 @@ public sealed class NodeSet
 
         public bool IsEnding { get; set; }
 
-        public ApiTask Task { get; set; } = task;
+        public ClusterTask Task { get; set; } = task;
     }
 }
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.Collections;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
@@ -9,15 +9,15 @@ namespace Swarm.Scheduler;
 internal static class TaskDemands
 {
     /// <summary>Gets the reserved CPU, in billionths of a processor. Negative values count as 0.</summary>
-    public static long NanoCpus(ApiTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.NanoCpus ?? 0);
+    public static long NanoCpus(ClusterTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.NanoCpus ?? 0);
 
     /// <summary>Gets the reserved memory, in bytes. Negative values count as 0.</summary>
-    public static long MemoryBytes(ApiTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.MemoryBytes ?? 0);
+    public static long MemoryBytes(ClusterTask task) => Math.Max(0, task.Spec?.Resources?.Reservations?.MemoryBytes ?? 0);
 
     /// <summary>
     /// Gets the reserved generic resources. Each kind is listed once, in the requested order. Sums cannot overflow 128 bits.
     /// </summary>
-    public static IReadOnlyList<(string Kind, Int128 Count)> Generic(ApiTask task)
+    public static IReadOnlyList<(string Kind, Int128 Count)> Generic(ClusterTask task)
     {
         if (task.Spec?.Resources?.Reservations?.Generic is not { Count: > 0 } requested)
         {
@@ -50,7 +50,7 @@ internal static class TaskDemands
     /// Gets the host ports that the task needs. They are in the allocated endpoint, or in the endpoint spec before allocation. Port 0 is
     /// not included: the node selects a free port for it.
     /// </summary>
-    public static IEnumerable<(PortConfig.Types.Protocol Protocol, uint Port)> HostPorts(ApiTask task)
+    public static IEnumerable<(PortConfig.Types.Protocol Protocol, uint Port)> HostPorts(ClusterTask task)
     {
         RepeatedField<PortConfig>? ports = task.Endpoint?.Ports is { Count: > 0 } allocated ? allocated : task.Endpoint?.Spec?.Ports;
         return ports is { Count: > 0 } ? Find(ports) : [];
@@ -68,13 +68,13 @@ internal static class TaskDemands
     }
 
     /// <summary>Gets the service version of a task. Null if the task has no service.</summary>
-    public static ServiceVersion? VersionOf(ApiTask task) =>
+    public static ServiceVersion? VersionOf(ClusterTask task) =>
         task.ServiceId.Length > 0 && task.SpecVersion is { } version ? new ServiceVersion(task.ServiceId, version.Index) : null;
 
     /// <summary>
     /// Whether two versions of a task have the same requirements. Copies share their unchanged parts, so the comparison is fast.
     /// </summary>
-    public static bool HaveSameDemands(ApiTask left, ApiTask right) =>
+    public static bool HaveSameDemands(ClusterTask left, ClusterTask right) =>
         left.Slot == right.Slot
         && left.NodeId == right.NodeId
         && Same(left.Spec, right.Spec)

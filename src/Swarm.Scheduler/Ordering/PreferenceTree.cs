@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
@@ -39,7 +39,7 @@ internal sealed class PreferenceTree : ICandidates
     }
 
     /// <summary>Gets the labels in the preferences of a task. Other kinds of preferences are ignored.</summary>
-    public static IReadOnlyList<NodeAttribute> LabelsOf(ApiTask task)
+    public static IReadOnlyList<NodeAttribute> LabelsOf(ClusterTask task)
     {
         if (task.Spec?.Placement?.Preferences is not { Count: > 0 } preferences)
         {

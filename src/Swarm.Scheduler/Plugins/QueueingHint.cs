@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
 /// <summary>Selects changes that can help a task that an <see cref="IFilterPlugin"/> rejected. Immutable.</summary>
 public sealed class QueueingHint
 {
-    private readonly Func<ApiTask, IStoreObject?, IStoreObject?, bool>? _canHelp;
+    private readonly Func<ClusterTask, IStoreObject?, IStoreObject?, bool>? _canHelp;
 
-    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ApiTask, IStoreObject?, IStoreObject?, bool>? canHelp)
+    private QueueingHint(NodeChangeKinds nodeChanges, Type? objects, Func<ClusterTask, IStoreObject?, IStoreObject?, bool>? canHelp)
     {
         NodeChanges = nodeChanges;
         Objects = objects;
@@ -37,7 +37,7 @@ public sealed class QueueingHint
     /// object). Returns true if the task must be tried again.
     /// </param>
     /// <returns>The hint.</returns>
-    public static QueueingHint For<T>(Func<ApiTask, T?, T?, bool> canHelp)
+    public static QueueingHint For<T>(Func<ClusterTask, T?, T?, bool> canHelp)
         where T : class, IStoreObject
     {
         ArgumentNullException.ThrowIfNull(canHelp);
@@ -45,5 +45,5 @@ public sealed class QueueingHint
     }
 
     /// <summary>Whether a change of an object of the type <see cref="Objects"/> can help a waiting task.</summary>
-    internal bool CanHelp(ApiTask task, IStoreObject? old, IStoreObject? now) => _canHelp?.Invoke(task, old, now) == true;
+    internal bool CanHelp(ClusterTask task, IStoreObject? old, IStoreObject? now) => _canHelp?.Invoke(task, old, now) == true;
 }

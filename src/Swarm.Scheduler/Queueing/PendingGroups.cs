@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Scheduler;
 
@@ -23,7 +23,7 @@ internal sealed class PendingGroups
     public TaskGroup? GroupOf(string taskId) => _tasks.GetValueOrDefault(taskId)?.Group;
 
     /// <summary>Adds or updates a task. A new task makes its group due.</summary>
-    public void AddOrUpdate(ApiTask task)
+    public void AddOrUpdate(ClusterTask task)
     {
         GroupKey key = GroupKey.Of(task);
         if (_tasks.TryGetValue(task.Id, out PendingTask? pending))

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
 /// <summary>Pending tasks with the same requirements: the tasks of one service version, or a single task.</summary>
 /// <param name="first">The first task.</param>
 /// <param name="number">The number of the group. It increases with each new group.</param>
-internal sealed class TaskGroup(ApiTask first, long number) : IComparable<TaskGroup>
+internal sealed class TaskGroup(ClusterTask first, long number) : IComparable<TaskGroup>
 {
     private readonly long _number = number;
     private readonly int _priority = PlacementLabels.GetPriority(first);
@@ -43,7 +43,7 @@ internal sealed class TaskGroup(ApiTask first, long number) : IComparable<TaskGr
     public bool IsEmpty => _tasks.Count == 0;
 
     /// <summary>The task with the lowest slot. It represents all tasks of the group. Null if the group is empty.</summary>
-    public ApiTask? First => _tasks.Min?.Task;
+    public ClusterTask? First => _tasks.Min?.Task;
 
     public IEnumerable<PendingTask> Tasks => _tasks;
 
@@ -120,15 +120,15 @@ internal sealed class TaskGroup(ApiTask first, long number) : IComparable<TaskGr
 internal readonly record struct GroupKey(ServiceVersion Version, string TaskId)
 {
     /// <summary>Gets the group to which a task belongs.</summary>
-    public static GroupKey Of(ApiTask task) => task.NodeId.Length == 0 && TaskDemands.VersionOf(task) is { } version
+    public static GroupKey Of(ClusterTask task) => task.NodeId.Length == 0 && TaskDemands.VersionOf(task) is { } version
         ? new GroupKey(version, "")
         : new GroupKey(default, task.Id);
 }
 
 /// <summary>A task that waits for a node, or for the confirmation that it can run on its preassigned node.</summary>
-internal sealed class PendingTask(ApiTask task, TaskGroup group) : IComparable<PendingTask>
+internal sealed class PendingTask(ClusterTask task, TaskGroup group) : IComparable<PendingTask>
 {
-    public ApiTask Task { get; set; } = task;
+    public ClusterTask Task { get; set; } = task;
 
     public TaskGroup Group { get; } = group;
 
@@ -145,5 +145,5 @@ internal sealed class PendingTask(ApiTask task, TaskGroup group) : IComparable<P
         : string.CompareOrdinal(Task.Id, other.Task.Id);
 
     /// <summary>Gets the creation time of a task. Tasks without a time are the oldest.</summary>
-    public static DateTimeOffset CreatedAt(ApiTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue;
+    public static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.MinValue;
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -28,7 +28,7 @@ public static class PendingReason
     /// <param name="task">The task.</param>
     /// <param name="reason">The value of the label. An empty value removes the label.</param>
     /// <returns>A copy of the task, or the task itself if nothing changes.</returns>
-    public static ApiTask With(ApiTask task, string reason)
+    public static ClusterTask With(ClusterTask task, string reason)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(reason);
@@ -51,7 +51,7 @@ public static class PendingReason
     /// <summary>Gets the reason why a task is pending.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The value of the label. Empty if the task is not pending.</returns>
-    public static string Of(ApiTask task)
+    public static string Of(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Annotations?.Labels.TryGetValue(Label, out string? reason) == true ? reason : "";
@@ -60,7 +60,7 @@ public static class PendingReason
     /// <summary>Gets the main reason why a task is pending, without the number of nodes.</summary>
     /// <param name="task">The task.</param>
     /// <returns>The reason that most nodes have, for example <c>insufficient-resources</c>. Empty if the task is not pending.</returns>
-    public static string MainOf(ApiTask task)
+    public static string MainOf(ClusterTask task)
     {
         string reasons = Of(task);
         int end = reasons.AsSpan().IndexOfAny('=', ',');

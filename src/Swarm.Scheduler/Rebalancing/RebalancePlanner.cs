@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Scheduler;
 
@@ -26,12 +25,12 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
     /// <param name="maxMoves">The maximum number of moves.</param>
     /// <param name="now">The current time. It decides which failures are recent.</param>
     /// <returns>The moves, in the order in which they must be made: a move can need the resources that an earlier move releases.</returns>
-    public IReadOnlyList<PlannedMove> Plan(IEnumerable<ApiTask> tasks, int maxMoves, DateTimeOffset now)
+    public IReadOnlyList<PlannedMove> Plan(IEnumerable<ClusterTask> tasks, int maxMoves, DateTimeOffset now)
     {
         ArgumentNullException.ThrowIfNull(tasks);
         _services.Clear();
         _moves.Clear();
-        foreach (IGrouping<string, ApiTask> service in tasks.GroupBy(static t => t.ServiceId, StringComparer.Ordinal))
+        foreach (IGrouping<string, ClusterTask> service in tasks.GroupBy(static t => t.ServiceId, StringComparer.Ordinal))
         {
             _services.Add(service.Key, new MovableService(service));
         }
@@ -92,11 +91,11 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
     // Moves the newest task of a service from a node, if the scheduler would select a better node for it now.
     private bool TryMove(MovableService service, NodeInfo from, bool isServiceOnly, DateTimeOffset now)
     {
-        ApiTask task = service.Peek(from.Id);
+        ClusterTask task = service.Peek(from.Id);
         placer.Nodes.RemoveTask(task.Id);
 
         // The old task uses its cluster volumes until the new task runs.
-        ApiTask old = task.WithId("old");
+        ClusterTask old = task.WithId("old");
         placer.Nodes.Volumes.Book(old, 1);
         PlacementDecision decision = placer.Place([WithoutNode(task)], now)[0];
         placer.Nodes.Volumes.Book(old, -1);
@@ -141,10 +140,10 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
     private static bool HaveSameLabels(MovableService service, NodeInfo a, NodeInfo b, int depth) =>
         service.Labels.Take(depth).All(label => label.Of(a.Node) == label.Of(b.Node));
 
-    private static ApiTask WithoutNode(ApiTask task) => task
+    private static ClusterTask WithoutNode(ClusterTask task) => task
         .WithNodeId("")
         .WithAssignedGenericResources([])
-        .WithStatus(new TaskStatus { State = TaskState.Pending });
+        .WithStatus(new ClusterTaskStatus { State = TaskState.Pending });
 
     private NodeInfo? Find(string nodeId) => placer.Nodes.TryGetNode(nodeId, out NodeInfo? node) && node.IsReady ? node : null;
 }
@@ -152,18 +151,18 @@ internal sealed class RebalancePlanner(TaskPlacer placer)
 /// <summary>The tasks of one service that may move, by node. Only one of them can move at a time, because they are all equal.</summary>
 internal sealed class MovableService
 {
-    private readonly Dictionary<string, Stack<ApiTask>> _byNode = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Stack<ClusterTask>> _byNode = new(StringComparer.Ordinal);
 
     /// <summary>Sorts the tasks of a service. There must be at least one.</summary>
-    public MovableService(IEnumerable<ApiTask> tasks)
+    public MovableService(IEnumerable<ClusterTask> tasks)
     {
-        foreach (ApiTask task in tasks.OrderBy(CreatedAt).ThenBy(static t => t.Id, StringComparer.Ordinal))
+        foreach (ClusterTask task in tasks.OrderBy(CreatedAt).ThenBy(static t => t.Id, StringComparer.Ordinal))
         {
             Id = task.ServiceId;
             Labels = PreferenceTree.LabelsOf(task);
-            if (!_byNode.TryGetValue(task.NodeId, out Stack<ApiTask>? onNode))
+            if (!_byNode.TryGetValue(task.NodeId, out Stack<ClusterTask>? onNode))
             {
-                _byNode.Add(task.NodeId, onNode = new Stack<ApiTask>());
+                _byNode.Add(task.NodeId, onNode = new Stack<ClusterTask>());
             }
 
             onNode.Push(task);
@@ -185,12 +184,12 @@ internal sealed class MovableService
     public DateTimeOffset NewestOn(string nodeId) => CreatedAt(Peek(nodeId));
 
     /// <summary>Gets the newest task on a node.</summary>
-    public ApiTask Peek(string nodeId) => _byNode[nodeId].Peek();
+    public ClusterTask Peek(string nodeId) => _byNode[nodeId].Peek();
 
     /// <summary>Removes the newest task on a node, because it moves. It does not move again.</summary>
     public void Take(string nodeId)
     {
-        Stack<ApiTask> onNode = _byNode[nodeId];
+        Stack<ClusterTask> onNode = _byNode[nodeId];
         onNode.Pop();
         if (onNode.Count == 0)
         {
@@ -198,10 +197,10 @@ internal sealed class MovableService
         }
     }
 
-    private static DateTimeOffset CreatedAt(ApiTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
+    private static DateTimeOffset CreatedAt(ClusterTask task) => task.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
 }
 
 /// <summary>The move of a running task to another node. Immutable.</summary>
 /// <param name="Task">The task. Its node stops it after the new task runs.</param>
 /// <param name="ToNodeId">The id of the node for the new task.</param>
-internal sealed record PlannedMove(ApiTask Task, string ToNodeId);
+internal sealed record PlannedMove(ClusterTask Task, string ToNodeId);

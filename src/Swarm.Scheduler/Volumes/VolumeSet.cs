@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler;
 
@@ -52,7 +51,7 @@ internal sealed class VolumeSet
     }
 
     /// <summary>Adds the volumes of a task (sign 1) or removes them (sign -1).</summary>
-    public void Book(ApiTask task, int sign)
+    public void Book(ClusterTask task, int sign)
     {
         IReadOnlyList<VolumeAttachment> volumes = task.GetVolumes();
         if (volumes.Count == 0)

@@ -14,13 +14,14 @@ internal sealed class SwarmEndpointProviderFactory(ISwarmEndpoints endpoints, IO
 {
     private const string LocalHost = "localhost";
 
+    // Names of services contain no dots. So requests to other hosts never wait for the cluster.
+    public static bool CanBeService(string name) => SwarmNames.IsServiceName(name) && !name.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
+
     public bool TryCreateProvider(ServiceEndpointQuery query, [NotNullWhen(true)] out IServiceEndpointProvider? provider)
     {
         ArgumentNullException.ThrowIfNull(query);
 
-        // Names of services contain no dots. So requests to other hosts never wait for the cluster.
-        bool isName = SwarmNames.IsServiceName(query.ServiceName)
-            && !query.ServiceName.Equals(LocalHost, StringComparison.OrdinalIgnoreCase);
+        bool isName = CanBeService(query.ServiceName);
         provider = isName ? new SwarmEndpointProvider(endpoints, CreateQuery(query), query.IncludedSchemes.Count > 1) : null;
         return isName;
     }

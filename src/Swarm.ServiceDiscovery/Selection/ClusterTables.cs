@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.ServiceDiscovery.Selection;
 
@@ -23,8 +22,8 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
     private readonly Dictionary<string, string> _serviceIds = new(StringComparer.OrdinalIgnoreCase);
 
     // Only tasks that run.
-    private readonly Dictionary<string, ApiTask> _tasks = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, SortedDictionary<string, ApiTask>> _tasksOfServices = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ClusterTask> _tasks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedDictionary<string, ClusterTask>> _tasksOfServices = new(StringComparer.Ordinal);
 
     // The tasks that have an address of this machine, with the ids of their networks.
     private readonly Dictionary<string, string[]> _ownNetworks = new(StringComparer.Ordinal);
@@ -56,7 +55,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             case Service service:
                 PutService(service);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 PutTask(task.Id, task);
                 break;
         }
@@ -74,7 +73,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             case Service service:
                 RemoveService(service.Id);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 PutTask(task.Id, null);
                 break;
         }
@@ -133,10 +132,10 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         }
     }
 
-    private void PutTask(string id, ApiTask? task)
+    private void PutTask(string id, ClusterTask? task)
     {
         PutOwnNetworks(id, task);
-        _tasks.Remove(id, out ApiTask? before);
+        _tasks.Remove(id, out ClusterTask? before);
         if (before is not null && _tasksOfServices.TryGetValue(before.ServiceId, out var others) && others.Remove(id) && others.Count == 0)
         {
             _tasksOfServices.Remove(before.ServiceId);
@@ -159,7 +158,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         }
     }
 
-    private void PutOwnNetworks(string id, ApiTask? task)
+    private void PutOwnNetworks(string id, ClusterTask? task)
     {
         string[] own = task is null || task.ObservedState().IsTerminal()
             ? [] : [.. task.Networks.Where(IsOwn).Select(static a => a.Network.Id)];

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.ServiceDiscovery.Selection;
 
@@ -11,7 +10,7 @@ internal static class EndpointFacts
 {
     /// <summary>Gets whether a task can get requests. A task with a health check is RUNNING only while it is healthy.</summary>
     /// <returns>The standing of the task, without its node.</returns>
-    public static TaskStanding GetStanding(ApiTask? task) =>
+    public static TaskStanding GetStanding(ClusterTask? task) =>
         task is null || task.ObservedState() != TaskState.Running ? TaskStanding.None
         : task.DesiredState > TaskState.Complete ? TaskStanding.Draining
         : TaskStanding.Ready;
@@ -20,7 +19,7 @@ internal static class EndpointFacts
     /// <param name="before">The earlier version. Null if there is none.</param>
     /// <param name="after">The later version. Null if there is none.</param>
     /// <returns>True if nothing relevant has changed.</returns>
-    public static bool AreSame(ApiTask? before, ApiTask? after)
+    public static bool AreSame(ClusterTask? before, ClusterTask? after)
     {
         TaskStanding standing = GetStanding(after);
         return GetStanding(before) == standing

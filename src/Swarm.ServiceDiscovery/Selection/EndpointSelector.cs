@@ -3,7 +3,6 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.ServiceDiscovery.Selection;
 
@@ -31,7 +30,7 @@ internal sealed class EndpointSelector(
     /// The endpoints, ordered by id. Tasks that will stop are included only if no other task can respond. The same applies to tasks on nodes
     /// that are DOWN, because often only the agent of such a node has stopped, and to tasks inside a program that seems to have ended.
     /// </returns>
-    public IReadOnlyList<SwarmEndpoint> Select(IReadOnlyCollection<ApiTask> tasks)
+    public IReadOnlyList<SwarmEndpoint> Select(IReadOnlyCollection<ClusterTask> tasks)
     {
         Add(tasks, static (standing, isLost) => standing == TaskStanding.Ready && !isLost);
         if (_found.Count == 0)
@@ -47,9 +46,9 @@ internal sealed class EndpointSelector(
         return [.. _found.Values];
     }
 
-    private void Add(IEnumerable<ApiTask> tasks, Func<TaskStanding, bool, bool> isUsed)
+    private void Add(IEnumerable<ClusterTask> tasks, Func<TaskStanding, bool, bool> isUsed)
     {
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             if (nodes.TryGetValue(task.NodeId, out Node? node) && isUsed(EndpointFacts.GetStanding(task), node.HasLost(task)))
             {
@@ -58,7 +57,7 @@ internal sealed class EndpointSelector(
         }
     }
 
-    private void Add(ApiTask task, Node node)
+    private void Add(ClusterTask task, Node node)
     {
         List<PortConfig> ports = PortSelection.GetPorts(service, task);
         if (FindSharedAddress(task) is { } address)
@@ -113,7 +112,7 @@ internal sealed class EndpointSelector(
         }
     }
 
-    private IPAddress? FindSharedAddress(ApiTask task) => task.Networks
+    private IPAddress? FindSharedAddress(ClusterTask task) => task.Networks
         .Where(a => a.Network is not null && !a.Network.IsIngress() && isShared(a.Network))
         .SelectMany(static a => a.Addresses)
         .Select(NetworkObjects.ParseAddress)

@@ -2,7 +2,6 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.ServiceDiscovery.Selection;
 
@@ -17,7 +16,7 @@ internal static class PortSelection
     /// the task has not reported are last, because perhaps nothing listens there.
     /// </summary>
     /// <returns>The ports. For a port on the task's node, the published port is the port that the task has reported.</returns>
-    public static List<PortConfig> GetPorts(Service service, ApiTask task)
+    public static List<PortConfig> GetPorts(Service service, ClusterTask task)
     {
         IReadOnlyList<PortConfig> configured = task.Endpoint is { Ports.Count: > 0 } assigned ? assigned.Ports
             : service.Endpoint is { Ports.Count: > 0 } allocated ? allocated.Ports

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tables;
 
@@ -22,7 +21,7 @@ internal static class ObjectKinds
     {
         _ when type == typeof(Node) => ObjectKind.Node,
         _ when type == typeof(Service) => ObjectKind.Service,
-        _ when type == typeof(ApiTask) => ObjectKind.Task,
+        _ when type == typeof(ClusterTask) => ObjectKind.Task,
         _ when type == typeof(Network) => ObjectKind.Network,
         _ when type == typeof(Cluster) => ObjectKind.Cluster,
         _ when type == typeof(Secret) => ObjectKind.Secret,

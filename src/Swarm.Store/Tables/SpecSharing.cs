@@ -2,7 +2,6 @@
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tables;
 
@@ -24,18 +23,18 @@ internal sealed class SpecSharing
 
     private IStoreObject ShareSpec(StoreRoot root, IStoreObject? old, IStoreObject o)
     {
-        if (o is not ApiTask { Spec: { } spec, SpecVersion: { } version } task)
+        if (o is not ClusterTask { Spec: { } spec, SpecVersion: { } version } task)
         {
             return o;
         }
 
-        TaskSpec? known = old is ApiTask before && before.SpecVersion?.Index == version.Index
+        TaskSpec? known = old is ClusterTask before && before.SpecVersion?.Index == version.Index
             ? before.Spec
             : FindServiceSpec(root, task.ServiceId, version);
         return known is not null && !ReferenceEquals(known, spec) && AreEqual(known, spec) ? task.WithSpec(known) : o;
     }
 
-    private static TaskSpec? FindServiceSpec(StoreRoot root, string serviceId, Api.Objects.Version version)
+    private static TaskSpec? FindServiceSpec(StoreRoot root, string serviceId, ObjectVersion version)
     {
         if (root.Find(ObjectKind.Service, serviceId) is not Service service)
         {
@@ -70,13 +69,13 @@ internal static class NetworkSharing
     /// <param name="o">The object from the log or a snapshot.</param>
     public static IStoreObject Share(StoreRoot root, IStoreObject o) => o switch
     {
-        ApiTask { Networks.Count: > 0 } task =>
+        ClusterTask { Networks.Count: > 0 } task =>
             ShareEndpoint(root, Replace(root, task.Networks) is { } shared ? task.WithNetworks(shared) : task),
         Node { Attachments.Count: > 0 } node => Replace(root, node.Attachments) is { } shared ? node.WithAttachments(shared) : node,
         _ => o,
     };
 
-    private static ApiTask ShareEndpoint(StoreRoot root, ApiTask task) =>
+    private static ClusterTask ShareEndpoint(StoreRoot root, ClusterTask task) =>
         root.Find(ObjectKind.Service, task.ServiceId) is Service { Endpoint: { } known }
         && !ReferenceEquals(known, task.Endpoint)
         && known.Equals(task.Endpoint)

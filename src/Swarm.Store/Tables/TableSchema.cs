@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Trees;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tables;
 
@@ -125,13 +124,13 @@ internal sealed class TableSchema
     private static TableSchema Tasks() => new(
         ObjectKind.Task,
         uniqueNames: false,
-        new IndexDefinition<ApiTask>(
+        new IndexDefinition<ClusterTask>(
             static (_, _) => { },
             static (_, _) => true),
-        new IndexDefinition<ApiTask>(
+        new IndexDefinition<ClusterTask>(
             static (t, keys) => keys.Add(new(t.ServiceId, "", t.Slot, t.Id)),
             static (a, b) => a.ServiceId == b.ServiceId && a.Slot == b.Slot),
-        new IndexDefinition<ApiTask>(
+        new IndexDefinition<ClusterTask>(
             static (t, keys) =>
             {
                 if (t.NodeId.Length > 0)

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Writer;
 
@@ -32,7 +31,7 @@ internal static class EntryActions
             case Service o:
                 action.Service = complete ? o : new() { Id = o.Id };
                 break;
-            case ApiTask o:
+            case ClusterTask o:
                 action.Task = complete ? o : new() { Id = o.Id };
                 break;
             case Network o:

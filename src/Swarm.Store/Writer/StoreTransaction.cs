@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tables;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Writer;
 
@@ -26,7 +25,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
     private bool _running;
     private bool _keepsTasks;
     private bool _entryHasUpdates;
-    private Api.Objects.Version _version = new();
+    private ObjectVersion _version = new();
     private Timestamp _now = new();
     private RandomStream _stream;
     private SeededRandom? _random;
@@ -116,7 +115,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
         {
             (IStoreObject? old, IStoreObject? written) = _written[i];
             _editor.Put(written, old);
-            if (_keepsTasks && written is ApiTask task)
+            if (_keepsTasks && written is ClusterTask task)
             {
                 task.Meta = old?.Meta; // The transaction can run again and write the same task.
             }
@@ -192,7 +191,7 @@ internal sealed class StoreTransaction : StoreReader, IStoreTransaction
     // Controllers write each new task several times, so copies of tasks would be a large part of the costs.
     private IStoreObject Stamp(IStoreObject o, Meta meta)
     {
-        if (_keepsTasks && o is ApiTask task)
+        if (_keepsTasks && o is ClusterTask task)
         {
             task.Meta = meta;
             return task;

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing;
 
@@ -109,12 +108,12 @@ public sealed class ClusterHistoryChecker : IDisposable
             case Service service:
                 StoreService(service);
                 break;
-            case ApiTask task when change.Old is ApiTask before:
+            case ClusterTask task when change.Old is ClusterTask before:
                 CheckStep(item.Index, before, task);
                 CheckSlot(item, task);
                 CheckNode(item, before, task);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 TasksCreated++;
                 CheckSlot(item, task);
                 CheckNode(item, null, task);
@@ -143,7 +142,7 @@ public sealed class ClusterHistoryChecker : IDisposable
         }
     }
 
-    private static void CheckStep(ulong index, ApiTask before, ApiTask after)
+    private static void CheckStep(ulong index, ClusterTask before, ClusterTask after)
     {
         string name = $"index {index}: task {after.Id}";
         Require(after.ObservedState() >= before.ObservedState(), $"{name} went back from {before.ObservedState()} to {after.ObservedState()}");
@@ -160,7 +159,7 @@ public sealed class ClusterHistoryChecker : IDisposable
             $"{name} is {after.ObservedState()} but has no node");
     }
 
-    private void CheckSlot(FeedItem item, ApiTask task)
+    private void CheckSlot(FeedItem item, ClusterTask task)
     {
         if (task.ServiceId.Length == 0 || !MayRun(task))
         {
@@ -182,14 +181,14 @@ public sealed class ClusterHistoryChecker : IDisposable
     }
 
     // A replacement with the desired state READY does not run. It waits until the old task has stopped.
-    private static bool MayRun(ApiTask task) =>
+    private static bool MayRun(ClusterTask task) =>
         task.DesiredState is TaskState.Running or TaskState.Complete && !task.ObservedState().IsTerminal();
 
     // The tasks of an earlier run of a job can still be stopping. A task that replaces a running task on another node starts first.
-    private static bool ShouldRunWith(ApiTask task, ApiTask other) =>
+    private static bool ShouldRunWith(ClusterTask task, ClusterTask other) =>
         MayRun(other) && Equals(other.JobIteration, task.JobIteration) && RebalanceLabels.GetReplaced(other).Length == 0;
 
-    private static void CheckNode(FeedItem item, ApiTask? before, ApiTask after)
+    private static void CheckNode(FeedItem item, ClusterTask? before, ClusterTask after)
     {
         if (NodeReservations.AreHeldBy(after) && (before is null || !NodeReservations.AreHeldBy(before)))
         {

@@ -5,7 +5,6 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing;
 
@@ -39,7 +38,7 @@ public static class ClusterInvariants
                 continue;
             }
 
-            ApiTask[] running = [.. state.TasksByService(service.Id).Where(t => t.DesiredState == TaskState.Running
+            ClusterTask[] running = [.. state.TasksByService(service.Id).Where(t => t.DesiredState == TaskState.Running
                 && t.ObservedState() == TaskState.Running && !ignored.Contains(t.NodeId))];
             int expected = DesiredTaskCount(state, service);
             if (running.Length != expected)
@@ -55,20 +54,20 @@ public static class ClusterInvariants
             desired += TestWorkload.IsRunBy(service) ? expected : 0;
         }
 
-        ApiTask? stopping = state.All<ApiTask>().FirstOrDefault(
+        ClusterTask? stopping = state.All<ClusterTask>().FirstOrDefault(
             t => t.DesiredState > TaskState.Complete && !t.ObservedState().IsTerminal() && !ignored.Contains(t.NodeId));
         if (stopping is not null)
         {
             return $"task {TaskNaming.Name(stopping)} should stop but is {stopping.ObservedState()}";
         }
 
-        RunningTask[] real = [.. workload.Running.Where(r => state.Get<ApiTask>(r.TaskId) is not { } task || !ignored.Contains(task.NodeId))];
+        RunningTask[] real = [.. workload.Running.Where(r => state.Get<ClusterTask>(r.TaskId) is not { } task || !ignored.Contains(task.NodeId))];
         if (real.Length != desired)
         {
             return $"{real.Length} tasks really run, but {desired} should run";
         }
 
-        RunningTask? unexpected = Array.Find(real, r => state.Get<ApiTask>(r.TaskId) is not { DesiredState: TaskState.Running });
+        RunningTask? unexpected = Array.Find(real, r => state.Get<ClusterTask>(r.TaskId) is not { DesiredState: TaskState.Running });
         return unexpected is null ? null : $"task {unexpected.TaskId} runs on {unexpected.Node} but should not run";
     }
 

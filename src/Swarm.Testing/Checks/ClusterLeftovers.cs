@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing;
 
@@ -27,7 +26,7 @@ public static class ClusterLeftovers
         ArgumentNullException.ThrowIfNull(state);
         long limit = state.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration?.TaskHistoryRetentionLimit
             ?? SwarmDefaults.TaskHistoryRetentionLimit;
-        foreach (IGrouping<string, ApiTask> tasks in state.All<ApiTask>()
+        foreach (IGrouping<string, ClusterTask> tasks in state.All<ClusterTask>()
             .Where(static t => t.ServiceId.Length > 0).GroupBy(static t => t.ServiceId, StringComparer.Ordinal))
         {
             string? found = state.Get<Service>(tasks.Key) is not { } service ? FindTaskWithoutService(tasks)
@@ -44,18 +43,18 @@ public static class ClusterLeftovers
     }
 
     // A task of a removed service stays until its node has stopped it.
-    private static string? FindTaskWithoutService(IEnumerable<ApiTask> tasks)
+    private static string? FindTaskWithoutService(IEnumerable<ClusterTask> tasks)
     {
-        ApiTask? left = tasks.FirstOrDefault(static t => t.DesiredState < TaskState.Remove || HasStopped(t));
+        ClusterTask? left = tasks.FirstOrDefault(static t => t.DesiredState < TaskState.Remove || HasStopped(t));
         return left is null ? null : $"service {left.ServiceId} was removed, but its task {left.Id} is still {left.ObservedState()}";
     }
 
-    private static string? FindOldTask(Service service, IEnumerable<ApiTask> tasks, long limit)
+    private static string? FindOldTask(Service service, IEnumerable<ClusterTask> tasks, long limit)
     {
         // The managers need the history to count the restart attempts.
         ulong attempts = service.Spec.Task?.Restart?.MaxAttempts ?? 0;
         ulong keep = attempts > 0 ? attempts + 1 : (ulong)Math.Max(limit, 1);
-        foreach (IGrouping<(ulong, string), ApiTask> slot in tasks
+        foreach (IGrouping<(ulong, string), ClusterTask> slot in tasks
             .Where(static t => t.DesiredState < TaskState.Remove).GroupBy(static t => (t.Slot, t.Slot == 0 ? t.NodeId : "")))
         {
             // The newest task always stays. Tasks that have not stopped cannot be deleted.
@@ -69,10 +68,10 @@ public static class ClusterLeftovers
         return null;
     }
 
-    private static string? FindOldRun(Service job, IEnumerable<ApiTask> tasks, long limit)
+    private static string? FindOldRun(Service job, IEnumerable<ClusterTask> tasks, long limit)
     {
         ulong runs = (ulong)(JobRuns.GetHistory(job.Spec.Annotations) ?? Math.Max(limit, 1));
-        ApiTask? old = tasks.FirstOrDefault(t => t.GetRun() + runs <= job.GetRun() && HasStopped(t));
+        ClusterTask? old = tasks.FirstOrDefault(t => t.GetRun() + runs <= job.GetRun() && HasStopped(t));
         return old is null
             ? null
             : $"job {job.Spec.Annotations?.Name} has a task of run {old.GetRun()}, but keeps only {runs} runs until run {job.GetRun()}";
@@ -97,5 +96,5 @@ public static class ClusterLeftovers
         return null;
     }
 
-    private static bool HasStopped(ApiTask task) => task.ObservedState() is < TaskState.Assigned or >= TaskState.Complete;
+    private static bool HasStopped(ClusterTask task) => task.ObservedState() is < TaskState.Assigned or >= TaskState.Complete;
 }

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing;
 
@@ -13,7 +12,7 @@ namespace Swarm.Testing;
 internal static class NodeReservations
 {
     /// <summary>Whether a task uses the resources of its node.</summary>
-    public static bool AreHeldBy(ApiTask task) =>
+    public static bool AreHeldBy(ClusterTask task) =>
         task.NodeId.Length > 0 && task.ObservedState() >= TaskState.Assigned && task.HoldsResources();
 
     /// <summary>Gets the first resource that the tasks of a node use twice, or of which they use more than the node has.</summary>
@@ -25,17 +24,17 @@ internal static class NodeReservations
             return null;
         }
 
-        ApiTask[] tasks = [.. state.TasksByNode(nodeId).Where(AreHeldBy)];
+        ClusterTask[] tasks = [.. state.TasksByNode(nodeId).Where(AreHeldBy)];
         return FindExcess("CPU", tasks, static r => r.NanoCpus, capacity.NanoCpus)
             ?? FindExcess("memory", tasks, static r => r.MemoryBytes, capacity.MemoryBytes)
             ?? FindSharedPort(tasks)
             ?? FindExcessOfGenericResources(tasks, capacity);
     }
 
-    private static string? FindExcess(string name, ApiTask[] tasks, Func<Resources, long> reserved, long available)
+    private static string? FindExcess(string name, ClusterTask[] tasks, Func<Resources, long> reserved, long available)
     {
         Int128 sum = 0;
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             sum += task.Spec?.Resources?.Reservations is { } reservations ? Math.Max(0, reserved(reservations)) : 0;
         }
@@ -44,10 +43,10 @@ internal static class NodeReservations
         return sum > available && sum > 0 ? $"tasks reserve {sum} of {available} {name}" : null;
     }
 
-    private static string? FindSharedPort(ApiTask[] tasks)
+    private static string? FindSharedPort(ClusterTask[] tasks)
     {
         var ports = new HashSet<(PortConfig.Types.Protocol, uint)>();
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             IEnumerable<PortConfig> own = task.Endpoint?.Ports is { Count: > 0 } allocated ? allocated : task.Endpoint?.Spec?.Ports ?? [];
             foreach (PortConfig port in own.Where(static p => p is { PublishMode: PortConfig.Types.PublishMode.Host, PublishedPort: > 0 }))
@@ -62,7 +61,7 @@ internal static class NodeReservations
         return null;
     }
 
-    private static string? FindExcessOfGenericResources(ApiTask[] tasks, Resources capacity)
+    private static string? FindExcessOfGenericResources(ClusterTask[] tasks, Resources capacity)
     {
         var free = new HashSet<(string Kind, string Name)>();
         var amounts = new SortedDictionary<string, long>(StringComparer.Ordinal);

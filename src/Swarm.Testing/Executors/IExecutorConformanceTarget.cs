@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Testing;
 
@@ -56,5 +56,5 @@ public interface IExecutorConformanceTarget
     /// <param name="task">The task.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The current state of the work.</returns>
-    ValueTask<WorkObservation> ObserveAsync(ApiTask task, CancellationToken cancellationToken);
+    ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken);
 }

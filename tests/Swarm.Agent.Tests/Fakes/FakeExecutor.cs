@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Fakes;
 
@@ -76,9 +75,9 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         return ConfigurationReady;
     }
 
-    public bool CanRun(ApiTask task) => RuntimePlugins.NameOf(task) == name;
+    public bool CanRun(ClusterTask task) => RuntimePlugins.NameOf(task) == name;
 
-    public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
+    public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies)
     {
         Note("create", task.Id);
         States[task.Id] = task.Status?.State ?? TaskState.New;
@@ -119,10 +118,10 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
         private readonly FakeExecutor _owner;
         private readonly string _id;
         private readonly FakeWork _work;
-        private readonly ApiTask _task;
+        private readonly ClusterTask _task;
         private readonly ITaskDependencies _dependencies;
 
-        internal Controller(FakeExecutor owner, ApiTask task, ITaskDependencies dependencies)
+        internal Controller(FakeExecutor owner, ClusterTask task, ITaskDependencies dependencies)
         {
             (_owner, _id, _task, _dependencies) = (owner, task.Id, task, dependencies);
             if (!owner.World.TryGetValue(_id, out FakeWork? work))
@@ -139,7 +138,7 @@ internal sealed class FakeExecutor(string name = "fake") : IExecutor
             remove => _work.Changed -= value;
         }
 
-        public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default) => Call("update", () => _work.Updates++);
+        public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => Call("update", () => _work.Updates++);
 
         public Task PrepareAsync(CancellationToken cancellationToken = default) => Call("prepare", () =>
         {

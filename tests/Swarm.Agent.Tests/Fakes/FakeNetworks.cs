@@ -3,7 +3,6 @@ using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Fakes;
 
@@ -35,20 +34,20 @@ internal sealed class FakeNetworks(List<string> calls) : INodeNetworks
     }
 
     /// <summary>Creates a task with an address in a network.</summary>
-    internal static ApiTask CreateTask(string id, TaskState desired = TaskState.Running)
+    internal static ClusterTask CreateTask(string id, TaskState desired = TaskState.Running)
     {
-        ApiTask task = Samples.Task(id, desired);
+        ClusterTask task = Samples.Task(id, desired);
         task.Networks.Add(new NetworkAttachment { Network = new Network { Id = "net" }, Addresses = { "10.0.1.5/24" } });
         return task;
     }
 
-    public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(new TaskNamespace($"/run/netns/{task.Id}", ""));
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
-    public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default)
+    public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         Note("drain", task.Id);
         return Draining(task.Id, cancellationToken);

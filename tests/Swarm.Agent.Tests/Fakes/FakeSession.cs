@@ -30,7 +30,7 @@ internal sealed class FakeSession(SessionRequest request, string id)
             .Select(static update => update.Status.State);
 
     /// <summary>The last reported status of a task.</summary>
-    internal TaskStatus? Last(string taskId) =>
+    internal ClusterTaskStatus? Last(string taskId) =>
         Reports.SelectMany(static report => report.Updates).LastOrDefault(update => update.TaskId == taskId)?.Status;
 
     internal void EndAll(StatusCode status, string detail)

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Fakes;
 
@@ -35,18 +34,18 @@ internal static class Samples
         }),
     ];
 
-    internal static ApiTask Task(
+    internal static ClusterTask Task(
         string id, TaskState desired = TaskState.Running, string kind = "fake", string serviceId = "service-1") => new()
     {
         Id = id,
         ServiceId = serviceId,
         NodeId = "node-1",
         Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = kind } },
-        Status = new TaskStatus { State = TaskState.Assigned },
+        Status = new ClusterTaskStatus { State = TaskState.Assigned },
         DesiredState = desired,
     };
 
-    internal static AssignmentChange Put(ApiTask task) =>
+    internal static AssignmentChange Put(ClusterTask task) =>
         Change(new Assignment { Task = task }, AssignmentChange.Types.AssignmentAction.Update);
 
     internal static AssignmentChange Put(Secret secret) =>
@@ -62,7 +61,7 @@ internal static class Samples
         Change(new Assignment { Volume = volume }, AssignmentChange.Types.AssignmentAction.Remove);
 
     internal static AssignmentChange RemoveTask(string id) =>
-        Change(new Assignment { Task = new ApiTask { Id = id } }, AssignmentChange.Types.AssignmentAction.Remove);
+        Change(new Assignment { Task = new ClusterTask { Id = id } }, AssignmentChange.Types.AssignmentAction.Remove);
 
     internal static AssignmentChange RemoveSecret(string id) =>
         Change(new Assignment { Secret = new Secret { Id = id } }, AssignmentChange.Types.AssignmentAction.Remove);

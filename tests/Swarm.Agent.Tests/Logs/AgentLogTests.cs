@@ -2,6 +2,7 @@
 using System.Text;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
 
 namespace Swarm.Agent.Tests;
@@ -99,7 +100,7 @@ public sealed class AgentLogTests
         _world.Executor.ReconciliationReady = ready.Task;
         _world.Crash();
         _world.OtherStore = new InMemoryTaskStateStore();
-        _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new TaskStatus { State = TaskState.Running })));
+        _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
         _world.Start();
         _world.Until(() => _manager.Sessions.Count == 2 && _manager.Session.Subscriptions is not null, "a new session");
         Subscribe("s", follow: true);

@@ -3,15 +3,15 @@ using System.Text;
 using Swarm.Agent.Logs;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Logs;
 
 public sealed class LogsMachineTests
 {
-    private static readonly ApiTask A = Samples.Task("a");
-    private static readonly ApiTask B = Samples.Task("b", serviceId: "service-2");
+    private static readonly ClusterTask A = Samples.Task("a");
+    private static readonly ClusterTask B = Samples.Task("b", serviceId: "service-2");
 
     private readonly LogsMachine _machine = new(Samples.Options(static options =>
     {
@@ -120,7 +120,7 @@ public sealed class LogsMachineTests
     {
         Subscribe("follows", follow: true);
         Subscribe("does not");
-        ApiTask late = Samples.Task("late");
+        ClusterTask late = Samples.Task("late");
         var read = Assert.IsType<LogsOutput.Read>(Assert.Single(_machine.TaskAdded(late)));
         Assert.Equal(("follows", "late"), (read.SubscriptionId, read.TaskId));
         Assert.True(read.Options.Follow);

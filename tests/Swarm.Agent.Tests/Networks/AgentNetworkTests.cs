@@ -193,7 +193,7 @@ public sealed class AgentNetworkTests
     public void StopAsync_DrainWithTheContainerOfAUser_StopsOnlyTheOtherTasks()
     {
         _world.Executors = [_world.Executor, new FakeExecutor("docker") { World = _world.Executor.World, Calls = _world.Executor.Calls }];
-        Api.Objects.Task container = FakeNetworks.CreateTask("t2");
+        ClusterTask container = FakeNetworks.CreateTask("t2");
         container.Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c1" } };
         Assign(Samples.Put(FakeNetworks.CreateTask("t1")), Samples.Put(container));
         _world.Start();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 
 namespace Swarm.Agent.Tests;
@@ -63,7 +64,7 @@ public sealed class SilentExecutorTests
         _world.UntilReported("t2", TaskState.Running);
         _world.Crash();
         _world.OtherStore = new InMemoryTaskStateStore();
-        _manager.Assign(Samples.Put(Samples.Task("t2", kind: "silent").WithStatus(new TaskStatus { State = TaskState.Running })));
+        _manager.Assign(Samples.Put(Samples.Task("t2", kind: "silent").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
         _silent.ReconciliationReady = _response.Task;
         _world.Start();
         _world.Until(() => _world.Agent.TaskCounts.Count > 0, "the assignment");
@@ -87,8 +88,8 @@ public sealed class SilentExecutorTests
         _world.OtherStore = store;
         _silent.ReconciliationReady = _response.Task;
         _manager.Assign(
-            Samples.Put(Samples.Task("t1").WithStatus(new TaskStatus { State = TaskState.Running })),
-            Samples.Put(Samples.Task("t2", kind: "silent").WithStatus(new TaskStatus { State = TaskState.Running })));
+            Samples.Put(Samples.Task("t1").WithStatus(new ClusterTaskStatus { State = TaskState.Running })),
+            Samples.Put(Samples.Task("t2", kind: "silent").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
         _world.Start();
         _world.Until(() => store.Tasks.Count > 0, "the first write");
         _world.Crash();
@@ -114,7 +115,7 @@ public sealed class SilentExecutorTests
     [Fact]
     public void Networks_NeverRespond_OnlyTasksWithNetworksOfTheClusterWait()
     {
-        Api.Objects.Task local = FakeNetworks.CreateTask("t3");
+        ClusterTask local = FakeNetworks.CreateTask("t3");
         local.Networks[0].Addresses.Clear();
         _world.Options.Networks = new FakeNetworks(_world.Executor.Calls) { Ready = _response.Task };
         _manager.Assign(Samples.Put(Samples.Task("t1")), Samples.Put(FakeNetworks.CreateTask("t2")), Samples.Put(local));

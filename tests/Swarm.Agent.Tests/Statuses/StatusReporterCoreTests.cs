@@ -37,8 +37,8 @@ public sealed class StatusReporterCoreTests
     public void Set_Twice_OnlyTheLatestIsReported()
     {
         _core.SessionOpened();
-        var latest = new TaskStatus { State = TaskState.Running };
-        _core.Set("a", new TaskStatus { State = TaskState.Starting });
+        var latest = new ClusterTaskStatus { State = TaskState.Running };
+        _core.Set("a", new ClusterTaskStatus { State = TaskState.Starting });
         _core.Set("a", latest);
         Assert.Same(latest, Assert.Single(_core.TryTakeBatch()!).Status);
     }
@@ -63,7 +63,7 @@ public sealed class StatusReporterCoreTests
         _core.SessionOpened();
         Set("a", "b", "c");
         Take();
-        var newer = new TaskStatus { State = TaskState.Failed };
+        var newer = new ClusterTaskStatus { State = TaskState.Failed };
         _core.Set("b", newer);
         _core.Remove("c");
         _core.BatchFailed();
@@ -93,8 +93,8 @@ public sealed class StatusReporterCoreTests
     public void TryTakeBatch_BigStatuses_StaysBelowTheSizeOfAMessage()
     {
         _core.SessionOpened();
-        _core.Set("a", new TaskStatus { Err = new string('x', 700_000) });
-        _core.Set("b", new TaskStatus { Err = new string('x', 700_000) });
+        _core.Set("a", new ClusterTaskStatus { Err = new string('x', 700_000) });
+        _core.Set("b", new ClusterTaskStatus { Err = new string('x', 700_000) });
         Assert.Equal(["a"], Take());
     }
 
@@ -104,14 +104,14 @@ public sealed class StatusReporterCoreTests
         Gen.Select(Gen.Int[0, 6], Gen.Int[0, 5]).Array[0, 60].Sample(steps =>
         {
             var core = new StatusReporterCore(2);
-            Dictionary<string, TaskStatus> latest = [], acknowledged = [];
-            IReadOnlyList<(string TaskId, TaskStatus Status)>? batch = null;
+            Dictionary<string, ClusterTaskStatus> latest = [], acknowledged = [];
+            IReadOnlyList<(string TaskId, ClusterTaskStatus Status)>? batch = null;
             foreach ((int what, int id) in steps)
             {
                 switch (what)
                 {
                     case 0 or 1:
-                        core.Set($"{id}", latest[$"{id}"] = new TaskStatus());
+                        core.Set($"{id}", latest[$"{id}"] = new ClusterTaskStatus());
                         break;
                     case 2:
                         core.Remove($"{id}");
@@ -142,7 +142,7 @@ public sealed class StatusReporterCoreTests
             while (core.TryTakeBatch() is { } last)
             {
                 Assert.InRange(last.Count, 1, 2);
-                foreach ((string id, TaskStatus status) in last)
+                foreach ((string id, ClusterTaskStatus status) in last)
                 {
                     acknowledged[id] = status;
                 }
@@ -160,7 +160,7 @@ public sealed class StatusReporterCoreTests
     {
         foreach (string id in ids)
         {
-            _core.Set(id, new TaskStatus { State = TaskState.Running });
+            _core.Set(id, new ClusterTaskStatus { State = TaskState.Running });
         }
     }
 

@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests;
 
@@ -20,7 +19,7 @@ public sealed class AgentTaskTests
     [Fact]
     public void Assignments_TaskWithSecret_RunsAndReportsEachState()
     {
-        ApiTask task = Samples.Task("t1");
+        ClusterTask task = Samples.Task("t1");
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret });
         _manager.Assign(Samples.Put(task), Samples.Put(new Secret { Id = "x" }));
         _world.Start();
@@ -29,7 +28,7 @@ public sealed class AgentTaskTests
         Assert.Equal("x", _world.Executor.World["t1"].SecretSeen);
         TaskState[] states = [.. _manager.Session.States("t1")];
         Assert.Equal(states.Distinct().Order(), states);
-        TaskStatus running = _manager.Session.Last("t1")!;
+        ClusterTaskStatus running = _manager.Session.Last("t1")!;
         Assert.Equal((7, "started"), (running.Container.Pid, running.Message));
         Assert.NotNull(running.Timestamp);
 
@@ -50,7 +49,7 @@ public sealed class AgentTaskTests
             await isNeeded.Task;
             Assert.NotNull(context.GetSecret("password"));
         })];
-        ApiTask task = Samples.Task("t1");
+        ClusterTask task = Samples.Task("t1");
         task.Spec.Generic = InProcessExecutor.Pack(new InProcessSpec { Name = "read" });
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret });
         var secret = new Secret { Id = "x.t1", Spec = new SecretSpec { Annotations = new Annotations { Name = "password" } } };

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests;
 
@@ -18,7 +18,7 @@ public sealed class StopDelayTests
     [Fact]
     public void Assignments_TaskMustStop_ContinuesForTheDelay()
     {
-        ApiTask task = Start("30");
+        ClusterTask task = Start("30");
 
         Stop(task);
         _world.For(TimeSpan.FromSeconds(28));
@@ -37,7 +37,7 @@ public sealed class StopDelayTests
     [InlineData("soon")]
     public void Assignments_WithoutAValidDelay_StopsAtOnce(string? label)
     {
-        ApiTask task = Start(label);
+        ClusterTask task = Start(label);
 
         Stop(task);
         _world.For(TimeSpan.FromSeconds(1));
@@ -48,7 +48,7 @@ public sealed class StopDelayTests
     [Fact]
     public void Assignments_FirstStopFails_IsRepeatedWithoutTheDelay()
     {
-        ApiTask task = Start("30");
+        ClusterTask task = Start("30");
         _world.Executor.Failures["shutdown t1"] =
             new([new TaskControllerException(TaskControllerErrorKind.Temporary, "busy")]);
 
@@ -69,9 +69,9 @@ public sealed class StopDelayTests
         Assert.Contains("terminate t1", _world.Executor.Calls);
     }
 
-    private ApiTask Start(string? label)
+    private ClusterTask Start(string? label)
     {
-        ApiTask task = Samples.Task("t1");
+        ClusterTask task = Samples.Task("t1");
         task.ServiceAnnotations = new Annotations { Name = "web" };
         if (label is not null)
         {
@@ -84,6 +84,6 @@ public sealed class StopDelayTests
         return task;
     }
 
-    private void Stop(ApiTask task) => _manager.Session.Assignments[^1].Send(
+    private void Stop(ClusterTask task) => _manager.Session.Assignments[^1].Send(
         Samples.Incremental("1", "2", Samples.Put(task.WithDesiredState(TaskState.Shutdown))));
 }

@@ -6,7 +6,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Tasks;
 
@@ -66,7 +65,7 @@ public sealed class TaskManagerCoreTests
     public void Assign_ChangedDefinitionWhileRunning_SavesUpdatesAndWaitsOnWithoutDelay()
     {
         TaskManagerCore core = Running();
-        ApiTask changed = Samples.Task("t1");
+        ClusterTask changed = Samples.Task("t1");
         changed.Annotations = new Annotations { Labels = { ["a"] = "b" } };
 
         core.Assign(changed);
@@ -192,7 +191,7 @@ public sealed class TaskManagerCoreTests
     {
         TaskManagerCore core = Running();
         core.Unassign();
-        ApiTask again = Samples.Task("t1");
+        ClusterTask again = Samples.Task("t1");
         core.Assign(again);
         Assert.Same(again, core.AssignedAgain);
         Assert.True(core.IsUnassigned);
@@ -216,7 +215,7 @@ public sealed class TaskManagerCoreTests
     [Fact]
     public void Next_TaskWithSecretBeforeTheFirstAssignments_WaitsForThem()
     {
-        ApiTask task = Samples.Task("t1");
+        ClusterTask task = Samples.Task("t1");
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "x", ResourceType = ResourceType.Secret });
         TaskManagerCore core = Make(task);
         Assert.Equal(TaskState.Preparing, Save(core));
@@ -289,9 +288,9 @@ public sealed class TaskManagerCoreTests
         });
     }
 
-    private static StoredTask Stored(TaskState state) => new(Samples.Task("t1"), new TaskStatus { State = state }, true);
+    private static StoredTask Stored(TaskState state) => new(Samples.Task("t1"), new ClusterTaskStatus { State = state }, true);
 
-    private static TaskManagerCore Make(ApiTask task, bool controller = true)
+    private static TaskManagerCore Make(ClusterTask task, bool controller = true)
     {
         var core = new TaskManagerCore(new StoredTask(task, null, true), false, Second);
         if (controller)

@@ -2,8 +2,8 @@
 using Swarm.Agent.Tasks;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Tasks;
 
@@ -48,7 +48,7 @@ public sealed class TaskNetworkStepTests
     [Fact]
     public void Drain_ContainerOfAUser_ContinuesUntilTheManagerEndsIt()
     {
-        ApiTask task = FakeNetworks.CreateTask("t1");
+        ClusterTask task = FakeNetworks.CreateTask("t1");
         task.Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c1" } };
         TaskManagerCore core = Create(task, TaskState.Running, isAssigned: true);
         core.Drain();
@@ -96,7 +96,7 @@ public sealed class TaskNetworkStepTests
     [Fact]
     public void Next_NetworkWithoutAddresses_NeedsNoSteps()
     {
-        ApiTask task = Samples.Task("t1", TaskState.Shutdown);
+        ClusterTask task = Samples.Task("t1", TaskState.Shutdown);
         task.Networks.Add(new Api.Objects.NetworkAttachment { Network = new Api.Objects.Network { Id = "host" } });
 
         Operates(Create(task, TaskState.Running, isAssigned: true), TaskOperation.Shutdown);
@@ -105,9 +105,9 @@ public sealed class TaskNetworkStepTests
     private static TaskManagerCore Create(TaskState state, TaskState desired, bool isAssigned = true) =>
         Create(FakeNetworks.CreateTask("t1", desired), state, isAssigned);
 
-    private static TaskManagerCore Create(ApiTask task, TaskState state, bool isAssigned)
+    private static TaskManagerCore Create(ClusterTask task, TaskState state, bool isAssigned)
     {
-        var core = new TaskManagerCore(new StoredTask(task, new TaskStatus { State = state }, isAssigned), true, Second);
+        var core = new TaskManagerCore(new StoredTask(task, new ClusterTaskStatus { State = state }, isAssigned), true, Second);
         core.ControllerCreated();
         return core;
     }

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Simulation;
-using ApiTask = Swarm.Api.Objects.Task;
 using Csi = Swarm.Api.Csi;
 
 namespace Swarm.Agent.Tests.Volumes;
@@ -165,7 +164,7 @@ public sealed class AgentVolumeTests
         _manager.Crash();
         _world.OtherStore = new InMemoryTaskStateStore();
         _world.OtherStore.WriteAsync(
-            [new("t1", new StoredTask(CreateTask(), new Api.Objects.TaskStatus { State = TaskState.Starting }, true))], CancellationToken.None);
+            [new("t1", new StoredTask(CreateTask(), new ClusterTaskStatus { State = TaskState.Starting }, true))], CancellationToken.None);
         _world.Start();
         _world.For(_world.Options.VolumeTimeout * 3);
 
@@ -205,14 +204,14 @@ public sealed class AgentVolumeTests
         _world.Until(() => _storage.NodesOf("data").Count == 1, "the volume");
     }
 
-    private static ApiTask CreateTask(TaskState desired = TaskState.Running)
+    private static ClusterTask CreateTask(TaskState desired = TaskState.Running)
     {
-        ApiTask task = Samples.Task("t1", desired);
+        ClusterTask task = Samples.Task("t1", desired);
         task.Annotations = new Annotations { Labels = { [TaskVolumes.Label] = $"{VolumeId}=data" } };
         return task;
     }
 
-    private Api.Objects.TaskStatus? Last => _manager.Sessions.LastOrDefault()?.Last("t1");
+    private ClusterTaskStatus? Last => _manager.Sessions.LastOrDefault()?.Last("t1");
 
     // The leader does this in a real cluster.
     private void Attach()

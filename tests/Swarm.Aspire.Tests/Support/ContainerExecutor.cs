@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Aspire.Tests.Support;
 
@@ -59,9 +58,9 @@ internal sealed class ContainerExecutor() : ExecutorBase(RuntimePlugins.Docker),
     public Task<IReadOnlyList<NodeImage>> RemoveAsync(string name, bool force = false, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<NodeImage>>(_images.TryRemove(name, out NodeImage? image) ? [image] : []);
 
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies) => new Container(task);
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) => new Container(task);
 
-    private sealed class Container(ApiTask task) : TaskControllerBase(task)
+    private sealed class Container(ClusterTask task) : TaskControllerBase(task)
     {
         private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 

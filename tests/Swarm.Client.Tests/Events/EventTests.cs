@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Samples.Swarmctl;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Events;
 
@@ -26,12 +25,12 @@ public sealed class EventTests
         await open.Task.WaitAsync(Cancellation);
 
         Service service = TestObjects.Service();
-        ApiTask task = TestObjects.Task("t1", service, state: TaskState.Starting);
+        ClusterTask task = TestObjects.Task("t1", service, state: TaskState.Starting);
         task.ServiceAnnotations = service.Spec.Annotations;
         await manager.PutAsync(service);
         await manager.PutAsync(task);
-        var running = new Api.Objects.TaskStatus { State = TaskState.Running };
-        await manager.WriteAsync(tx => tx.Update(tx.Get<ApiTask>("t1")!.WithStatus(running)));
+        var running = new ClusterTaskStatus { State = TaskState.Running };
+        await manager.WriteAsync(tx => tx.Update(tx.Get<ClusterTask>("t1")!.WithStatus(running)));
         await manager.Client.Services.RemoveAsync("web", Cancellation);
 
         var seen = new List<string>();
@@ -59,8 +58,8 @@ public sealed class EventTests
     public void Describe_StateOfATask_IsAnEventIfItMatters(TaskState before, TaskState after, string error, string action, string text)
     {
         Service service = TestObjects.Service();
-        ApiTask old = TestObjects.Task("t1", service, state: before);
-        ApiTask now = TestObjects.Task("t1", service, state: after, err: error);
+        ClusterTask old = TestObjects.Task("t1", service, state: before);
+        ClusterTask now = TestObjects.Task("t1", service, state: after, err: error);
 
         ClusterEvent? found = Describe(old, now).SingleOrDefault();
 
@@ -79,9 +78,9 @@ public sealed class EventTests
 
         static string NameOfFirstTask(Service service)
         {
-            ApiTask old = TestObjects.Task("t1", service, slot: 0, state: TaskState.Starting);
+            ClusterTask old = TestObjects.Task("t1", service, slot: 0, state: TaskState.Starting);
             old.ServiceAnnotations = service.Spec.Annotations;
-            ApiTask now = old.Clone();
+            ClusterTask now = old.Clone();
             now.Status.State = TaskState.Running;
             return Assert.Single(Describe(old, now, service)).Name;
         }

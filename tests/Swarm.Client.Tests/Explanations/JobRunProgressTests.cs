@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests;
 
@@ -20,7 +19,7 @@ public sealed class JobRunProgressTests
     [Fact]
     public void Of_SomeTasksRun_CountsOnlyTheCurrentRun()
     {
-        ApiTask old = Task("old", 0, TaskState.Complete);
+        ClusterTask old = Task("old", 0, TaskState.Complete);
         old.JobIteration = null;
         ServiceProgress progress = ServiceProgress.Of(_job, [old, Task("a", 0, TaskState.Complete), Task("b", 1, TaskState.Running)]);
 
@@ -31,7 +30,7 @@ public sealed class JobRunProgressTests
     public void Of_AllTasksHaveCompleted_IsConverged()
     {
         // The node of the first task was lost for some time, so the work of slot 0 was done twice.
-        ApiTask[] tasks = [.. new ulong[] { 0, 0, 1, 2 }.Select((slot, i) => Task($"t{i}", slot, TaskState.Complete))];
+        ClusterTask[] tasks = [.. new ulong[] { 0, 0, 1, 2 }.Select((slot, i) => Task($"t{i}", slot, TaskState.Complete))];
 
         Assert.Equal((3UL, ServicePhase.Converged), (ServiceProgress.Of(_job, tasks).Updated, ServiceProgress.Of(_job, tasks).Phase));
         Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(_job, tasks[..3]).Phase);
@@ -41,7 +40,7 @@ public sealed class JobRunProgressTests
     public void Of_TaskFailedForGood_IsStoppedWhenTheOthersHaveEnded()
     {
         _job.Spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None };
-        ApiTask failed = Task("a", 0, TaskState.Failed);
+        ClusterTask failed = Task("a", 0, TaskState.Failed);
         failed.DesiredState = TaskState.Shutdown;
         failed.Status.Err = "exit 3";
 
@@ -61,7 +60,7 @@ public sealed class JobRunProgressTests
         // The slots of a replicated job start at 0. In a global service, this number means that each node is a slot.
         _job.Spec.ReplicatedJob.TotalCompletions = 1;
         _job.Spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any, MaxAttempts = 1 };
-        ApiTask[] tasks = [Task("a", 0, TaskState.Failed), Task("b", 0, TaskState.Failed)];
+        ClusterTask[] tasks = [Task("a", 0, TaskState.Failed), Task("b", 0, TaskState.Failed)];
         Array.ForEach(tasks, static t => t.DesiredState = TaskState.Shutdown);
         tasks[1].NodeId = "n2";
 
@@ -80,9 +79,9 @@ public sealed class JobRunProgressTests
         Assert.Equal((ServicePhase.Converged, "the first run has not started"), (progress.Phase, progress.Reason));
     }
 
-    private ApiTask Task(string id, ulong slot, TaskState state)
+    private ClusterTask Task(string id, ulong slot, TaskState state)
     {
-        ApiTask task = TestObjects.Task(id, _job, slot, state);
+        ClusterTask task = TestObjects.Task(id, _job, slot, state);
         task.DesiredState = TaskState.Complete;
         task.JobIteration = _job.JobStatus.JobIteration;
         return task;

@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Explanations;
 
@@ -15,7 +14,7 @@ public sealed class JobStoryTests
     {
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
-        ApiTask[] tasks = [TestObjects.Created(TestObjects.Task("a", job), 60), TestObjects.Created(TestObjects.Task("b", job), 2)];
+        ClusterTask[] tasks = [TestObjects.Created(TestObjects.Task("a", job), 60), TestObjects.Created(TestObjects.Task("b", job), 2)];
         Array.ForEach(tasks, static t => t.DesiredState = TaskState.Complete);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now).Slots);
@@ -29,7 +28,7 @@ public sealed class JobStoryTests
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.JobStatus = new JobStatus { JobIteration = new() { Index = 3 }, LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now) };
-        ApiTask[] tasks =
+        ClusterTask[] tasks =
         [
             Attempt(0, 90, TaskState.Failed, "exit 1"), Attempt(0, 80, TaskState.Complete), Attempt(1, 60, TaskState.Failed, "exit 2"),
             Attempt(2, 40, TaskState.Shutdown), Attempt(3, 20, TaskState.Running),
@@ -45,9 +44,9 @@ public sealed class JobStoryTests
                 + "History +: run 1 .* and failed after 5s: exit 2\\s+History +: run 0 .* and completed after 15s, with 1 retry\\s",
             output.ToString());
 
-        ApiTask Attempt(ulong run, int age, TaskState state, string error = "")
+        ClusterTask Attempt(ulong run, int age, TaskState state, string error = "")
         {
-            ApiTask task = TestObjects.Created(TestObjects.Task($"t{age}", job, 0, state, err: error), age);
+            ClusterTask task = TestObjects.Created(TestObjects.Task($"t{age}", job, 0, state, err: error), age);
             task.Status.Timestamp = Timestamp.FromDateTimeOffset(TestManager.Now.AddSeconds(5 - age));
             task.JobIteration = new() { Index = run };
             task.DesiredState = state is TaskState.Running or TaskState.Complete ? TaskState.Complete : TaskState.Shutdown;
@@ -62,16 +61,16 @@ public sealed class JobStoryTests
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 2, MaxConcurrent = 2 };
         job.JobStatus = new JobStatus
         {
-            JobIteration = new Api.Objects.Version { Index = 3 }, LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now),
+            JobIteration = new ObjectVersion { Index = 3 }, LastExecution = Timestamp.FromDateTimeOffset(TestManager.Now),
         };
-        ApiTask[] tasks =
+        ClusterTask[] tasks =
         [
             TestObjects.Task("old", job, 1, TaskState.Failed, err: "exit 3"),
             TestObjects.Task("a", job, 1, TaskState.Complete),
             TestObjects.Task("b", job, 2),
         ];
         Array.ForEach(tasks, t => (t.DesiredState, t.JobIteration) = (TaskState.Complete, job.JobStatus.JobIteration));
-        tasks[0].JobIteration = new Api.Objects.Version { Index = 2 };
+        tasks[0].JobIteration = new ObjectVersion { Index = 2 };
 
         ServiceStory story = ServiceStory.Of(job, tasks, [TestObjects.Node("n1", "host-n1")], TestManager.Now);
 
@@ -112,9 +111,9 @@ public sealed class JobStoryTests
         Service job = TestObjects.Service();
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(TestManager.Now));
-        ApiTask failed = TestObjects.Ended(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
-        ApiTask next = TestObjects.Created(TestObjects.Task("b", job, 0, node: "n2"), 2);
-        ApiTask earlierRun = TestObjects.Ended(TestObjects.Task("old", job, 0, TaskState.Complete), 90);
+        ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", job, 0, TaskState.Failed, err: "exit 3"), 60);
+        ClusterTask next = TestObjects.Created(TestObjects.Task("b", job, 0, node: "n2"), 2);
+        ClusterTask earlierRun = TestObjects.Ended(TestObjects.Task("old", job, 0, TaskState.Complete), 90);
         (failed.JobIteration, next.JobIteration) = (job.JobStatus.JobIteration, job.JobStatus.JobIteration);
         Node[] nodes = [TestObjects.Node("n1", "host-n1"), TestObjects.Node("n2", "host-n2")];
 

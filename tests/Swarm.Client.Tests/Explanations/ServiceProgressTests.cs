@@ -2,8 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Client.Tests;
 
@@ -23,7 +21,7 @@ public sealed class ServiceProgressTests
     public void Of_OneWaits_SaysWhy()
     {
         Service service = TestObjects.Service();
-        ApiTask waiting = TestObjects.Task("b", service, 2, TaskState.Pending, "", "no suitable node (insufficient resources on 2 nodes)");
+        ClusterTask waiting = TestObjects.Task("b", service, 2, TaskState.Pending, "", "no suitable node (insufficient resources on 2 nodes)");
 
         ServiceProgress progress = ServiceProgress.Of(service, [TestObjects.Task("a", service), waiting]);
 
@@ -36,7 +34,7 @@ public sealed class ServiceProgressTests
     public void Of_NothingWaits_TellsTheLastFailure()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask failed = TestObjects.Task("a", service, 1, TaskState.Failed, err: "exit 3");
+        ClusterTask failed = TestObjects.Task("a", service, 1, TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
 
         Assert.Equal("web.1: exit 3", ServiceProgress.Of(service, [failed]).Reason);
@@ -46,8 +44,8 @@ public sealed class ServiceProgressTests
     public void Of_TasksOfAnOlderSpec_DoNotCount()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask old = TestObjects.Task("a", service);
-        old.SpecVersion = new Version { Index = 4 };
+        ClusterTask old = TestObjects.Task("a", service);
+        old.SpecVersion = new ObjectVersion { Index = 4 };
         old.Spec = TestObjects.Process("/bin/x");
 
         Assert.Equal(ServicePhase.Converging, ServiceProgress.Of(service, [old]).Phase);
@@ -100,9 +98,9 @@ public sealed class ServiceProgressTests
     {
         Service service = TestObjects.Service(replicas: 1);
         service.UpdateStatus = new UpdateStatus { State = state, Message = message + " due to failure or early termination of task bad" };
-        ApiTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "exit 3");
+        ClusterTask failed = TestObjects.Task("bad", service, 1, TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
-        failed.SpecVersion = new Version { Index = 7 };
+        failed.SpecVersion = new ObjectVersion { Index = 7 };
 
         ServiceProgress progress = ServiceProgress.Of(service, [failed, TestObjects.Task("a", service)]);
 
@@ -113,8 +111,8 @@ public sealed class ServiceProgressTests
     public void Of_OldTasksOfAFailedUpdate_CountAsRunningButNotAsUpdated()
     {
         Service service = TestObjects.Service(replicas: 2);
-        ApiTask old = TestObjects.Task("a", service);
-        old.SpecVersion = new Version { Index = 4 };
+        ClusterTask old = TestObjects.Task("a", service);
+        old.SpecVersion = new ObjectVersion { Index = 4 };
         old.Spec = TestObjects.Process("/bin/x");
 
         ServiceProgress progress = ServiceProgress.Of(service, [old, TestObjects.Task("b", service, 2, TaskState.Starting)]);
@@ -126,9 +124,9 @@ public sealed class ServiceProgressTests
     public void Of_ErrorOfAnOlderSpec_IsNotTheReason()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask failed = TestObjects.Task("a", service, 1, TaskState.Failed, err: "exit 3");
+        ClusterTask failed = TestObjects.Task("a", service, 1, TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
-        failed.SpecVersion = new Version { Index = 4 };
+        failed.SpecVersion = new ObjectVersion { Index = 4 };
         failed.Spec = TestObjects.Process("/bin/x");
 
         Assert.Equal("", ServiceProgress.Of(service, [failed, TestObjects.Task("b", service, 1, TaskState.Starting)]).Reason);
@@ -141,7 +139,7 @@ public sealed class ServiceProgressTests
     {
         Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Restart = new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.Any, MaxAttempts = max };
-        ApiTask[] tasks = [.. new[] { "a", "b", "c" }.Select(id => TestObjects.Task(id, service, 1, TaskState.Failed, err: "exit 3"))];
+        ClusterTask[] tasks = [.. new[] { "a", "b", "c" }.Select(id => TestObjects.Task(id, service, 1, TaskState.Failed, err: "exit 3"))];
         Array.ForEach(tasks, static t => t.DesiredState = TaskState.Shutdown);
 
         ServiceProgress progress = ServiceProgress.Of(service, tasks);
@@ -158,7 +156,7 @@ public sealed class ServiceProgressTests
     {
         Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Restart = new RestartPolicy { Condition = condition };
-        ApiTask completed = TestObjects.Task("a", service, 1, TaskState.Complete);
+        ClusterTask completed = TestObjects.Task("a", service, 1, TaskState.Complete);
         completed.DesiredState = TaskState.Shutdown;
 
         Assert.Equal(phase, ServiceProgress.Of(service, [completed]).Phase);
@@ -168,9 +166,9 @@ public sealed class ServiceProgressTests
     public void Of_WorkThatEndsAtOnce_SaysWhyItDoesNotConverge()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask ended = TestObjects.Task("a", service, 1, TaskState.Complete);
+        ClusterTask ended = TestObjects.Task("a", service, 1, TaskState.Complete);
         ended.DesiredState = TaskState.Shutdown;
-        ApiTask next = TestObjects.Task("b", service, 1, TaskState.Ready);
+        ClusterTask next = TestObjects.Task("b", service, 1, TaskState.Ready);
         const string Reason = "web.1: the work ended without an error, but the tasks of a service must not end";
 
         Assert.Equal(Reason, ServiceProgress.Of(service, [ended]).Reason);
@@ -190,7 +188,7 @@ public sealed class ServiceProgressTests
     [Fact]
     public void Reason_OfATaskThatWaitsForAService_NamesTheService()
     {
-        ApiTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Ready);
+        ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Ready);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = "database" } };
         Assert.Equal("starts after database", TaskReasons.Of(task));
@@ -204,7 +202,7 @@ public sealed class ServiceProgressTests
     [InlineData("waiting for something new", "waiting for something new")]
     public void Reason_OfAWaitingTask_LeavesOutTheUsual(string message, string reason)
     {
-        ApiTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Pending);
+        ClusterTask task = TestObjects.Task("a", TestObjects.Service(), 1, TaskState.Pending);
         task.Status.Message = message;
 
         Assert.Equal(reason, TaskReasons.Of(task));

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Client.Tests.Explanations;
@@ -28,7 +27,7 @@ public sealed class ServiceStoryTests
         slow.Spec.Annotations = new Annotations { Labels = { ["disk"] = "hdd" } };
         Service other = new() { Id = "s2", Spec = TestObjects.Spec("other") };
         other.Spec.Task.Resources = Reserve(1 * GiB, 1);
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         ServiceStory story = ServiceStory.Of(
             service, [waiting, TestObjects.Task("o", other)], [CreateNode("n1", 4 * GiB), CreateNode("n2", 16 * GiB), drained, slow], _now);
@@ -67,7 +66,7 @@ public sealed class ServiceStoryTests
         Node manager = CreateNode("n1", GiB);
         manager.Role = NodeRole.Manager;
         manager.Spec.Annotations = new Annotations { Labels = { ["disk"] = "hdd" } };
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [manager], _now).Slots);
 
@@ -80,7 +79,7 @@ public sealed class ServiceStoryTests
     {
         Service service = TestObjects.Service(replicas: 1);
         service.Spec.Task.Placement = new Placement { Constraints = { "node.role==manager" } };
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -94,9 +93,9 @@ public sealed class ServiceStoryTests
     public void Of_TaskNeverStarted_DoesNotAdviseToReadItsOutput(TaskState state, string error)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask failed = TestObjects.Ended(TestObjects.Task("a", service, state: state, err: error), 60);
+        ClusterTask failed = TestObjects.Ended(TestObjects.Task("a", service, state: state, err: error), 60);
         failed.Status.Container = new ContainerStatus { ContainerId = "c" };
-        ApiTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
+        ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -114,8 +113,8 @@ public sealed class ServiceStoryTests
         service.Spec.Task.Placement = new Placement { MaxReplicas = 1 };
         service.Spec.Update = new UpdateConfig { Order = order };
         service.UpdateStatus = new UpdateStatus { State = UpdateStatus.Types.UpdateState.Updating };
-        ApiTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
-        ApiTask next = TestObjects.Created(TestObjects.Task("b", service, 1, TaskState.Pending, node: ""), 2);
+        ClusterTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
+        ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, 1, TaskState.Pending, node: ""), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [old, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -130,10 +129,10 @@ public sealed class ServiceStoryTests
     public void Of_ImageCannotBePulled_AdvisesWhatHelpsForTheError(string error, string advice)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask failed = TestObjects.Ended(TestObjects.Task(
+        ClusterTask failed = TestObjects.Ended(TestObjects.Task(
             "a", service, state: TaskState.Rejected, err: $"image web:1 does not exist on this node and cannot be pulled: {error}"), 60);
         failed.ServiceAnnotations = service.Spec.Annotations;
-        ApiTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
+        ClusterTask next = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Preparing), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -147,7 +146,7 @@ public sealed class ServiceStoryTests
     public void Of_NodeRepeatsAStep_ShowsItsError(TaskState state, TaskState desired, string summary)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask task = TestObjects.Task("a", service, state: state, err: NodeProblems.WaitingPrefix + "the disk is full");
+        ClusterTask task = TestObjects.Task("a", service, state: state, err: NodeProblems.WaitingPrefix + "the disk is full");
         task.DesiredState = desired;
 
         Assert.Equal(summary, Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots).Summary);
@@ -162,7 +161,7 @@ public sealed class ServiceStoryTests
         Node down = CreateNode("n1", GiB);
         down.Spec.Annotations = new Annotations { Labels = { ["db"] = "true" } };
         down.Status = new NodeStatus { State = NodeStatus.Types.State.Down };
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [down, CreateNode("n2", GiB), CreateNode("n3", GiB)], _now).Slots);
 
@@ -179,7 +178,7 @@ public sealed class ServiceStoryTests
         former.Spec.Annotations = new Annotations { Labels = { ["db"] = "true" } };
         former.Status = new NodeStatus { State = NodeStatus.Types.State.Down };
         next.Description.Hostname = former.Description.Hostname;
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [former, next], _now).Slots);
 
@@ -198,7 +197,7 @@ public sealed class ServiceStoryTests
         returning.Description = new NodeDescription { Hostname = "host-n1" };
         Node other = CreateNode("n2", GiB);
         other.Description = new NodeDescription { Hostname = "host-n2" };
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [returning, other, CreateNode("n3", GiB)], _now).Slots);
 
@@ -218,9 +217,9 @@ public sealed class ServiceStoryTests
         Node withGpu = CreateNode("n2", GiB);
         withGpu.Description.Resources.Generic.Add(new GenericResource { DiscreteResourceSpec = new() { Kind = "gpu", Value = 2 } });
         var port = new PortConfig { PublishedPort = 8080, TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host };
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
         waiting.Endpoint = new Endpoint { Ports = { port } };
-        ApiTask other = TestObjects.Task("o", new Service { Id = "s2", Spec = TestObjects.Spec("other") }, node: "n2");
+        ClusterTask other = TestObjects.Task("o", new Service { Id = "s2", Spec = TestObjects.Spec("other") }, node: "n2");
         other.Endpoint = new Endpoint { Ports = { port } };
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting, other], [CreateNode("n1", GiB), withGpu], _now).Slots);
@@ -232,7 +231,7 @@ public sealed class ServiceStoryTests
     public void Of_NodeThatCannotConnectTasks_ShowsWhatIsMissingThere()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, node: "");
         waiting.Networks.Add(new NetworkAttachment
         {
             Network = new Network { Id = "net1", DriverState = new Driver { Name = "overlay" } }, Addresses = { "10.0.1.3/24" },
@@ -285,7 +284,7 @@ public sealed class ServiceStoryTests
     public void Of_NodesWouldFitButTheManagerHasAnotherReason_ShowsThatReason()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, "", "no suitable node (no licence on 1 node)");
+        ClusterTask waiting = TestObjects.Task("a", service, 1, TaskState.Pending, "", "no suitable node (no licence on 1 node)");
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [waiting], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -297,10 +296,10 @@ public sealed class ServiceStoryTests
     public void Of_RepeatedFailures_AreOneAttempt()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask[] failed = Array.ConvertAll(
+        ClusterTask[] failed = Array.ConvertAll(
             ["a", "b", "c"], (string id) => TestObjects.Ended(TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3"), 60));
         Array.ForEach(failed, static t => t.Status.Container = new ContainerStatus { ExitCode = 3 });
-        ApiTask next = TestObjects.Created(TestObjects.Task("d", service, state: TaskState.Starting), 2);
+        ClusterTask next = TestObjects.Created(TestObjects.Task("d", service, state: TaskState.Starting), 2);
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [.. failed, next], [CreateNode("n1", GiB)], _now).Slots);
 
@@ -313,7 +312,7 @@ public sealed class ServiceStoryTests
     public void Of_ManyRestartsInARow_IsACrashLoop()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask task = TestObjects.Task("a", service);
+        ClusterTask task = TestObjects.Task("a", service);
         task.Annotations = new Annotations { Labels = { [RestartBackoff.RestartsLabel] = "5" } };
 
         SlotStory slot = Assert.Single(ServiceStory.Of(service, [task], [CreateNode("n1", GiB)], _now).Slots);
@@ -341,7 +340,7 @@ public sealed class ServiceStoryTests
     public void Of_PreparedTask_ShowsWhatItWaitsFor(int others, string after, string summary)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask task = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Ready), 2);
+        ClusterTask task = TestObjects.Created(TestObjects.Task("b", service, state: TaskState.Ready), 2);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations();
         if (after.Length > 0)
@@ -349,7 +348,7 @@ public sealed class ServiceStoryTests
             task.Annotations.Labels[StartOrder.Label] = after;
         }
 
-        ApiTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
+        ClusterTask old = TestObjects.Created(TestObjects.Task("a", service), 60);
         old.DesiredState = TaskState.Shutdown;
 
         SlotStory slot = Assert.Single(ServiceStory.Of(
@@ -366,7 +365,7 @@ public sealed class ServiceStoryTests
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
         job.Spec.Task.Restart = new RestartPolicy { Condition = Condition.None };
         job.JobStatus = JobRuns.StartNext(job, Timestamp.FromDateTimeOffset(_now));
-        ApiTask failed = TestObjects.Ended(TestObjects.Task("j", job, 0, TaskState.Failed, err: "exit 3"), 60);
+        ClusterTask failed = TestObjects.Ended(TestObjects.Task("j", job, 0, TaskState.Failed, err: "exit 3"), 60);
         failed.JobIteration = job.JobStatus.JobIteration;
 
         SlotStory slot = ExplainWaiting("import", [job], [failed]);
@@ -439,8 +438,8 @@ public sealed class ServiceStoryTests
     public void OfTask_EarlierTask_ExplainsTheCompleteSlot()
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask old = TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Rejected, err: "no such image"), 60);
-        ApiTask current = TestObjects.Created(TestObjects.Task("b", service), 2);
+        ClusterTask old = TestObjects.Ended(TestObjects.Task("a", service, state: TaskState.Rejected, err: "no such image"), 60);
+        ClusterTask current = TestObjects.Created(TestObjects.Task("b", service), 2);
 
         SlotStory story = ServiceStory.OfTask(old, service, [old, current], [CreateNode("n1", GiB)], _now);
 
@@ -449,10 +448,10 @@ public sealed class ServiceStoryTests
     }
 
     // Explains a prepared task that must wait for another service.
-    private static SlotStory ExplainWaiting(string after, Service[] services, ApiTask[] tasks)
+    private static SlotStory ExplainWaiting(string after, Service[] services, ClusterTask[] tasks)
     {
         Service service = TestObjects.Service(replicas: 1);
-        ApiTask task = TestObjects.Created(TestObjects.Task("w", service, state: TaskState.Ready), 2);
+        ClusterTask task = TestObjects.Created(TestObjects.Task("w", service, state: TaskState.Ready), 2);
         task.DesiredState = TaskState.Ready;
         task.Annotations = new Annotations { Labels = { [StartOrder.Label] = after } };
         return Assert.Single(

@@ -153,7 +153,7 @@ public sealed class ImageResolverTests
     [Fact]
     public void ApplyTo_Service_SetsImageAndPlatforms()
     {
-        ServiceSpec spec = Service.Replicated("web").Image("nginx").Constraint("node.role==worker");
+        ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Constraint("node.role==worker");
 
         new ResolvedImage($"nginx@{Digest}", [new Platform { Os = "linux" }]).ApplyTo(spec);
 

@@ -33,7 +33,7 @@ public sealed class NetworkCheckPlanTests
     [InlineData(TaskState.Complete, "", true)]
     public void HasEnded_TaskOfACheck_DoesNotWaitForMissingAddresses(TaskState state, string reason, bool hasEnded)
     {
-        Api.Objects.Task task = Create(1).Tasks[0];
+        ClusterTask task = Create(1).Tasks[0];
         (task.Status.State, task.Status.Err) = (state, reason);
 
         Assert.Equal(hasEnded, NetworkCheckPlan.HasEnded(task));
@@ -131,7 +131,7 @@ public sealed class NetworkCheckPlanTests
     {
         NetworkSnapshot state = Create(3);
         state.Nodes[2].Description.Engine.Plugins.RemoveAt(1);
-        foreach (Api.Objects.Task task in state.Tasks.Take(2))
+        foreach (ClusterTask task in state.Tasks.Take(2))
         {
             task.Status.State = TaskState.Complete;
         }

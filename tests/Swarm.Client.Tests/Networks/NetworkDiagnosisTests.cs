@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using static Swarm.Client.Tests.Networks.NetworkedCluster;
 
@@ -67,7 +68,7 @@ public sealed class NetworkDiagnosisTests
     public void Create_ContainerOfAUserRespondsToNobody_IsNotReplaced()
     {
         NetworkSnapshot state = Create(3);
-        Api.Objects.Task container = state.Tasks[1];
+        ClusterTask container = state.Tasks[1];
         (container.ServiceId, container.Spec) = ("", new TaskSpec { Attachment = new NetworkAttachmentSpec() });
         container.Status.Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" };
 
@@ -168,7 +169,7 @@ public sealed class NetworkDiagnosisTests
         other.Spec.Annotations.Name = "other";
         other.Endpoint.VirtualIps[0].Addr = "10.0.1.3/24";
         other.Spec.Task.Networks.Add(new NetworkAttachmentConfig { Target = Front.Id, Aliases = { "web" } });
-        Api.Objects.Task task = state.Tasks[0].Clone();
+        ClusterTask task = state.Tasks[0].Clone();
         (task.Id, task.ServiceId) = ("other-task", other.Id);
         state = state with { Services = [.. state.Services, other], Tasks = [.. state.Tasks, task] };
 
@@ -240,7 +241,7 @@ public sealed class NetworkDiagnosisTests
     public void Create_TaskWaitsForAnAddress_GivesTheReasonOfTheManagers()
     {
         NetworkSnapshot state = Create(1);
-        Api.Objects.Task waiting = TestObjects.Task("t9", state.Services[0], 9, TaskState.New, node: "");
+        ClusterTask waiting = TestObjects.Task("t9", state.Services[0], 9, TaskState.New, node: "");
         waiting.Status.Message = "the network front has no free address";
 
         NetworkProblem problem = Assert.Single(Diagnose(state with { Tasks = [.. state.Tasks, waiting] }, node => []).Problems);

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Networks;
 
@@ -85,9 +84,9 @@ internal static class NetworkedCluster
         return node;
     }
 
-    private static ApiTask Task(Service service, int node)
+    private static ClusterTask Task(Service service, int node)
     {
-        ApiTask task = TestObjects.Task($"t{node}", service, (ulong)node, node: $"n{node}");
+        ClusterTask task = TestObjects.Task($"t{node}", service, (ulong)node, node: $"n{node}");
         task.ServiceAnnotations = service.Spec.Annotations;
         task.Networks.Add(new NetworkAttachment { Network = Front, Addresses = { TaskAddress(node) + "/24" } });
         return task;

@@ -4,7 +4,6 @@ using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Services;
 
@@ -18,12 +17,12 @@ public sealed class ServiceHandleTests
     {
         await using TestManager manager = await TestManager.StartAsync();
 
-        ServiceHandle web = await manager.Client.Services.CreateAsync(Specs.Service.Replicated("web").Image("nginx:alpine"), Cancellation);
+        ServiceHandle web = await manager.Client.Services.CreateAsync(Specs.ServiceBuilder.Replicated("web").Image("nginx:alpine"), Cancellation);
         await manager.PutAsync(TestObjects.Task("a", web));
 
         Assert.Equal(manager.Writer.Committed.Get<Service>(web.Id), web.Service);
         Assert.Equal(ServicePhase.Converged, (await web.WaitAsync(cancellationToken: Cancellation)).Phase);
-        ServiceHandle updated = await web.UpdateAsync(static spec => Specs.Service.From(spec).Image("nginx:1.27"), Cancellation);
+        ServiceHandle updated = await web.UpdateAsync(static spec => Specs.ServiceBuilder.From(spec).Image("nginx:1.27"), Cancellation);
         Assert.Equal((web.Id, "nginx:1.27"), (updated.Id, updated.Spec.Task.Container.Image));
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => updated.WaitAsync(cancellationToken: Cancellation));
         Assert.Equal("service web: 0/1 tasks are running after 300 s", error.Message);
@@ -77,8 +76,8 @@ public sealed class ServiceHandleTests
             new SecretSpec { Annotations = new Annotations { Name = "pw" }, Data = ByteString.CopyFromUtf8("x") }, Cancellation);
         Config config = await manager.Client.Configs.CreateAsync(
             new ConfigSpec { Annotations = new Annotations { Name = "cfg" }, Data = ByteString.CopyFromUtf8("x") }, Cancellation);
-        ServiceSpec container = Specs.Service.Replicated("a").Image("nginx").Container(static c => c.Secret("pw").Config("cfg"));
-        ServiceSpec process = Specs.Service.Replicated("b").Process("/bin/app").Process(static p => p.Secret("pw").Config("cfg"));
+        ServiceSpec container = Specs.ServiceBuilder.Replicated("a").Image("nginx").Container(static c => c.Secret("pw").Config("cfg"));
+        ServiceSpec process = Specs.ServiceBuilder.Replicated("b").Process("/bin/app").Process(static p => p.Secret("pw").Config("cfg"));
 
         ServiceHandle first = await manager.Client.Services.CreateAsync(container, Cancellation);
         ServiceHandle second = await manager.Client.Services.CreateAsync(process, Cancellation);
@@ -88,7 +87,7 @@ public sealed class ServiceHandleTests
         Assert.Equal([secret.Id, config.Id], second.Spec.Task.ResourceReferences.Select(static r => r.ResourceId));
         Assert.Equal("", Assert.Single(container.Task.Container.Secrets).SecretId);
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => manager.Client.Services.CreateAsync(
-            Specs.Service.Replicated("c").Image("nginx").Container(static c => c.Secret("nothere")), Cancellation));
+            Specs.ServiceBuilder.Replicated("c").Image("nginx").Container(static c => c.Secret("nothere")), Cancellation));
         Assert.Equal("secret nothere not found", error.Message);
     }
 
@@ -110,7 +109,7 @@ public sealed class ServiceHandleTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         ServiceHandle web = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), Cancellation);
-        ApiTask task = TestObjects.Task("a", web);
+        ClusterTask task = TestObjects.Task("a", web);
         task.ServiceAnnotations = web.Spec.Annotations;
         await manager.PutAsync(task);
 

@@ -3,8 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Client.Tests;
 
@@ -23,7 +21,7 @@ internal static class TestObjects
         Generic = new GenericRuntimeSpec { Kind = "process", Payload = Any.Pack(new ProcessSpec { Command = command }) },
     };
 
-    public static ApiTask Task(
+    public static ClusterTask Task(
         string id, Service service, ulong slot = 1, TaskState state = TaskState.Running, string node = "n1", string err = "") => new()
         {
             Id = id,
@@ -33,12 +31,12 @@ internal static class TestObjects
             Spec = service.Spec.Task,
             SpecVersion = service.SpecVersion,
             DesiredState = TaskState.Running,
-            Status = new Api.Objects.TaskStatus { State = state, Err = err, Timestamp = Timestamp.FromDateTimeOffset(TestManager.Now) },
+            Status = new ClusterTaskStatus { State = state, Err = err, Timestamp = Timestamp.FromDateTimeOffset(TestManager.Now) },
         };
 
     public static Service Service(ulong replicas = 2) => new()
     {
-        Id = "s1", Spec = Spec("web", replicas), SpecVersion = new Version { Index = 5 },
+        Id = "s1", Spec = Spec("web", replicas), SpecVersion = new ObjectVersion { Index = 5 },
     };
 
     public static Node Node(string id, string host) => new()
@@ -50,14 +48,14 @@ internal static class TestObjects
     };
 
     /// <summary>Sets when a task was created, in seconds before <see cref="TestManager.Now"/>.</summary>
-    public static ApiTask Created(ApiTask task, int secondsAgo)
+    public static ClusterTask Created(ClusterTask task, int secondsAgo)
     {
         task.Meta = new Meta { CreatedAt = Timestamp.FromDateTimeOffset(TestManager.Now - TimeSpan.FromSeconds(secondsAgo)) };
         return task;
     }
 
     /// <summary>Changes a task to a replaced task.</summary>
-    public static ApiTask Ended(ApiTask task, int secondsAgo)
+    public static ClusterTask Ended(ClusterTask task, int secondsAgo)
     {
         task.DesiredState = TaskState.Shutdown;
         return Created(task, secondsAgo);

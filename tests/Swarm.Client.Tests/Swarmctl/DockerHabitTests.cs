@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Samples.Swarmctl;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -245,7 +244,7 @@ public sealed class DockerHabitTests : IDisposable
         job.JobStatus = JobRuns.StartNext(job, new Google.Protobuf.WellKnownTypes.Timestamp());
         await manager.PutAsync(job);
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
-        ApiTask failed = TestObjects.Task("t1", job, slot: 0, state: TaskState.Failed, node: "n2");
+        ClusterTask failed = TestObjects.Task("t1", job, slot: 0, state: TaskState.Failed, node: "n2");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(failed);
         await manager.PutAsync(TestObjects.Task("t2", job, slot: 0));

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -146,10 +145,10 @@ public sealed class NetworkCommandTests
     {
         await using TestManager manager = await TestManager.StartAsync();
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
-        ApiTask old = TestObjects.Task("t1", TestObjects.Service(), slot: 0, err: "no route");
+        ClusterTask old = TestObjects.Task("t1", TestObjects.Service(), slot: 0, err: "no route");
         old.Status.Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" };
-        ApiTask starting = TestObjects.Task("t2", TestObjects.Service(), slot: 0, state: TaskState.Preparing);
-        foreach (ApiTask task in (ApiTask[])[old, starting])
+        ClusterTask starting = TestObjects.Task("t2", TestObjects.Service(), slot: 0, state: TaskState.Preparing);
+        foreach (ClusterTask task in (ClusterTask[])[old, starting])
         {
             (task.ServiceId, task.Spec) = ("", new TaskSpec { Attachment = new NetworkAttachmentSpec() });
             await manager.PutAsync(task);
@@ -217,16 +216,16 @@ public sealed class NetworkCommandTests
             VirtualIps = { new Endpoint.Types.VirtualIP { NetworkId = network.Id, Addr = "10.5.0.2/24" } },
         };
         await manager.PutAsync(service);
-        ApiTask task = TestObjects.Task("t1", service);
+        ClusterTask task = TestObjects.Task("t1", service);
         task.Networks.Add(Attach(network, "10.5.0.3/24"));
         await manager.PutAsync(task);
-        await manager.PutAsync(new ApiTask
+        await manager.PutAsync(new ClusterTask
         {
             Id = "t2",
             NodeId = "n1",
             Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() },
             DesiredState = TaskState.Running,
-            Status = new Api.Objects.TaskStatus
+            Status = new ClusterTaskStatus
             {
                 State = TaskState.Running, Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" },
             },

@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -115,9 +114,9 @@ public sealed class ServiceAndTaskOutputTests
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         string id = (await manager.CtlAsync("service", "create", "--name", "web", "--image", "none:1")).Succeeded().Output.Trim();
         Service service = manager.Writer.Committed.Get<Service>(id)!;
-        ApiTask failed = TestObjects.Task("t1", service, state: TaskState.Rejected, err: "no such image");
+        ClusterTask failed = TestObjects.Task("t1", service, state: TaskState.Rejected, err: "no such image");
         failed.DesiredState = TaskState.Shutdown;
-        ApiTask other = TestObjects.Task("t2", service, slot: 2, state: TaskState.Failed, err: "another slot's");
+        ClusterTask other = TestObjects.Task("t2", service, slot: 2, state: TaskState.Failed, err: "another slot's");
         other.DesiredState = TaskState.Shutdown;
         other.Status.Timestamp.Seconds -= 60;
         await manager.PutAsync(failed);
@@ -150,7 +149,7 @@ public sealed class ServiceAndTaskOutputTests
         await using TestManager manager = await TestManager.StartAsync();
         Service service = await manager.Client.Services.CreateAsync(TestObjects.Spec("web"), TestContext.Current.CancellationToken);
         await manager.PutAsync(TestObjects.Task("t1", service, 1, TaskState.Pending, "", "no suitable node (down on 2 nodes)"));
-        ApiTask failed = TestObjects.Task("t2", service, 2, TaskState.Failed, "", "exit 3");
+        ClusterTask failed = TestObjects.Task("t2", service, 2, TaskState.Failed, "", "exit 3");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(failed);
 
@@ -179,7 +178,7 @@ public sealed class ServiceAndTaskOutputTests
     public async Task Task_Ports_AreShown()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ApiTask task = TestObjects.Task("t1", TestObjects.Service());
+        ClusterTask task = TestObjects.Task("t1", TestObjects.Service());
         task.Status.PortStatus = new PortStatus { Ports = { new PortConfig { TargetPort = 31234, PublishedPort = 31234 } } };
         await manager.PutAsync(task);
 
@@ -190,13 +189,13 @@ public sealed class ServiceAndTaskOutputTests
     public async Task Task_PortThatTheNodeChooses_IsShownAsChosen()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        ApiTask task = TestObjects.Task("t1", TestObjects.Service());
+        ClusterTask task = TestObjects.Task("t1", TestObjects.Service());
         var desired = new PortConfig { Name = "web", TargetPort = 80, PublishMode = PortConfig.Types.PublishMode.Host };
         task.Endpoint = new Endpoint { Ports = { desired, new PortConfig { TargetPort = 81, PublishedPort = 8081 } } };
         await manager.PutAsync(task);
         Assert.Contains(": 80/tcp, 8081/tcp -> 81\n", (await manager.CtlAsync("task", "inspect", "t1")).Output, StringComparison.Ordinal);
 
-        ApiTask runs = task.Clone();
+        ClusterTask runs = task.Clone();
         runs.Id = "t2";
         runs.Status.PortStatus = new PortStatus { Ports = { desired.WithPublishedPort(32768) } };
         await manager.PutAsync(runs);

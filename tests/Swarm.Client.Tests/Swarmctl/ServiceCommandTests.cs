@@ -4,7 +4,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Samples.Swarmctl;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -18,7 +17,7 @@ public sealed class ServiceCommandTests
         Service service = TestObjects.Service();
         await manager.PutAsync(service);
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
-        ApiTask failed = TestObjects.Task("t1", service, state: TaskState.Failed, err: "exit 3");
+        ClusterTask failed = TestObjects.Task("t1", service, state: TaskState.Failed, err: "exit 3");
         failed.DesiredState = TaskState.Shutdown;
         await manager.PutAsync(failed);
         await manager.PutAsync(TestObjects.Task("t2", service));

@@ -2,7 +2,6 @@
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Samples.Swarmctl;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -127,7 +126,7 @@ public sealed class VersionCommandTests
         await manager.PutAsync(TestObjects.Node("n2", "node-2"));
         await manager.CtlAsync("service", "create", "--name", "web", "--image", "web:1", "--replicas", "2");
         Service service = Assert.Single(manager.Writer.Committed.All<Service>());
-        foreach (ApiTask task in (ApiTask[])[TestObjects.Task("t1", service), TestObjects.Task("t2", service, slot: 2)])
+        foreach (ClusterTask task in (ClusterTask[])[TestObjects.Task("t1", service), TestObjects.Task("t2", service, slot: 2)])
         {
             await manager.PutAsync(task);
         }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Swarmctl;
 
@@ -49,7 +48,7 @@ public sealed class WhyCommandTests
         await manager.PutAsync(TestObjects.Node("n1", "node-1"));
         foreach (string id in new[] { "t1", "t2" })
         {
-            ApiTask failed = TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3");
+            ClusterTask failed = TestObjects.Task(id, service, state: TaskState.Failed, err: "exit 3");
             failed.DesiredState = TaskState.Shutdown;
             failed.Status.Container = new ContainerStatus { ExitCode = 3 };
             await manager.PutAsync(failed);

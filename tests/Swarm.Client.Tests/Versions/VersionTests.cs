@@ -3,7 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Service = Swarm.Specs.Service;
+using Swarm.Specs;
 
 namespace Swarm.Client.Tests.Versions;
 
@@ -80,7 +80,7 @@ public sealed class VersionTests
             new ConfigSpec { Annotations = new Annotations { Name = "account" }, Data = Bytes("{}") });
 
         ServiceHandle web = await manager.Client.Services.CreateAsync(
-            Service.Replicated("web").Image("web:1").Container(static c => c.Security("credentialspec=config://account")));
+            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Security("credentialspec=config://account")));
         web = await manager.Client.Services.UpdateAsync(web.Id, static spec => spec.Task.ForceUpdate++);
 
         ContainerSpec container = web.Spec.Task.Container;
@@ -97,7 +97,7 @@ public sealed class VersionTests
         await secrets.CreateAsync(new SecretSpec { Annotations = new Annotations { Name = "password" }, Data = Bytes("1") });
         await secrets.CreateVersionAsync("password", Bytes("2"));
         await manager.Client.Services.CreateAsync(
-            Service.Replicated("web").Image("web:1").Container(static c => c.Secret("password", "password")).FollowSecret("password"));
+            ServiceBuilder.Replicated("web").Image("web:1").Container(static c => c.Secret("password", "password")).FollowSecret("password"));
         await secrets.CreateVersionAsync("password", Bytes("3"));
         await secrets.CreateVersionAsync("password", Bytes("4"));
 
@@ -114,6 +114,6 @@ public sealed class VersionTests
         [.. (await manager.Client.Secrets.ListVersionsAsync(reference)).Select(static s => s.Spec.Annotations.Name)];
 
     private static async Task<string> ConfigOfNewServiceAsync(TestManager manager, string name, string config) =>
-        (await manager.Client.Services.CreateAsync(Service.Replicated(name).Image("web:1").Container(c => c.Config(config, "/site"))))
+        (await manager.Client.Services.CreateAsync(ServiceBuilder.Replicated(name).Image("web:1").Container(c => c.Config(config, "/site"))))
             .Spec.Task.Container.Configs[0].ConfigId;
 }

@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Client.Tests.Backup;
 using Swarm.Core;
 using Swarm.Manager;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client.Tests.Watching;
 
@@ -25,7 +24,7 @@ public sealed class WatchTests
 
         Assert.Equal("Existing first", await changes.NextAsync());
         ServiceHandle second = await manager.Client.Services.CreateAsync(TestObjects.Spec("second"), Cancellation);
-        await first.UpdateAsync(static spec => Specs.Service.From(spec).Replicas(9), Cancellation);
+        await first.UpdateAsync(static spec => Specs.ServiceBuilder.From(spec).Replicas(9), Cancellation);
         await manager.Client.Services.RemoveAsync(second.Id, Cancellation);
 
         Assert.Equal("Created second", await changes.NextAsync());
@@ -38,11 +37,11 @@ public sealed class WatchTests
     public async Task Watch_Networks_ReportsCreatedAndRemoved()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        Network back = await manager.Client.Networks.CreateAsync(Specs.Network.Overlay("back"), Cancellation);
+        Network back = await manager.Client.Networks.CreateAsync(Specs.NetworkBuilder.Overlay("back"), Cancellation);
         await using var changes = new ChangeList<Network>(manager.Client.Networks.WatchAsync(cancellationToken: Cancellation));
 
         Assert.Equal("Existing back", await changes.NextAsync());
-        await manager.Client.Networks.CreateAsync(Specs.Network.Overlay("front").Subnet("10.5.0.0/24"), Cancellation);
+        await manager.Client.Networks.CreateAsync(Specs.NetworkBuilder.Overlay("front").Subnet("10.5.0.0/24"), Cancellation);
         await manager.Client.Networks.RemoveAsync(back.Id, Cancellation);
 
         Assert.Equal("Created front", await changes.NextAsync());
@@ -153,7 +152,7 @@ public sealed class WatchTests
         await manager.PutAsync(TestObjects.Task("b", web, node: "n2"));
         await manager.PutAsync(TestObjects.Task("c", other, node: "n1"));
 
-        await using var changes = new ChangeList<ApiTask>(
+        await using var changes = new ChangeList<ClusterTask>(
             manager.Client.Tasks.WatchAsync(service: "web", node: "node-1", cancellationToken: Cancellation));
         Assert.Equal("Existing a", await changes.NextAsync());
         await manager.PutAsync(TestObjects.Task("d", other, node: "n1"));

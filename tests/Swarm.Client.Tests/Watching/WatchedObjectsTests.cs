@@ -3,7 +3,6 @@ using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Client.Tests.Watching;
 
@@ -42,7 +41,7 @@ public sealed class WatchedObjectsTests
     }
 
     private static Config At(ulong version, string id = "c") =>
-        new() { Id = id, Meta = new Meta { Version = new Version { Index = version } } };
+        new() { Id = id, Meta = new Meta { Version = new ObjectVersion { Index = version } } };
 
     private sealed class Run(ulong seed)
     {

@@ -11,7 +11,7 @@ public sealed class NetworkTests
     [Fact]
     public void Overlay_WithoutSettings_LetsTheClusterChoose()
     {
-        NetworkSpec spec = Network.Overlay("back");
+        NetworkSpec spec = NetworkBuilder.Overlay("back");
 
         Assert.Equal(
             new NetworkSpec { Annotations = new Annotations { Name = "back" }, DriverConfig = new Driver { Name = "overlay" } }, spec);
@@ -20,7 +20,7 @@ public sealed class NetworkTests
     [Fact]
     public void Overlay_WithAllSettings_HasThem()
     {
-        NetworkSpec spec = Network.Overlay("back")
+        NetworkSpec spec = NetworkBuilder.Overlay("back")
             .Subnet("10.5.0.0/24", gateway: "10.5.0.254", range: "10.5.0.128/25")
             .Subnet("fd00:5::/64")
             .Internal()
@@ -58,7 +58,7 @@ public sealed class NetworkTests
     [Fact]
     public void Ingress_HasItsNameAndPurpose()
     {
-        NetworkSpec spec = Network.Ingress().Subnet("10.9.0.0/24");
+        NetworkSpec spec = NetworkBuilder.Ingress().Subnet("10.9.0.0/24");
 
         Assert.Equal(("ingress", true), (spec.Annotations.Name, spec.Ingress));
     }
@@ -66,16 +66,16 @@ public sealed class NetworkTests
     [Fact]
     public void Build_InvalidSetting_IsRejectedWithItsRule()
     {
-        Assert.Equal(SpecRules.NameForm.Id, Assert.Throws<SwarmException>(static () => Network.Overlay("a b").Build()).Reason);
-        Assert.Equal(SpecRules.NetworkMtu.Id, Assert.Throws<SwarmException>(static () => Network.Overlay("a").Mtu(100).Build()).Reason);
+        Assert.Equal(SpecRules.NameForm.Id, Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a b").Build()).Reason);
+        Assert.Equal(SpecRules.NetworkMtu.Id, Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a").Mtu(100).Build()).Reason);
         Assert.Equal(
-            SpecRules.NetworkSubnet.Id, Assert.Throws<SwarmException>(static () => Network.Overlay("a").Subnet("10.5.0.0").Build()).Reason);
+            SpecRules.NetworkSubnet.Id, Assert.Throws<SwarmException>(static () => NetworkBuilder.Overlay("a").Subnet("10.5.0.0").Build()).Reason);
     }
 
     [Fact]
     public void Build_Result_DoesNotFollowLaterChanges()
     {
-        NetworkBuilder builder = Network.Overlay("back");
+        NetworkBuilder builder = NetworkBuilder.Overlay("back");
         NetworkSpec first = builder.Build();
 
         builder.Label("a", "b").Change(static n => n.Internal = true);

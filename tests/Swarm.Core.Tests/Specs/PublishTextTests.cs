@@ -57,7 +57,7 @@ public sealed class PublishTextTests
     [Fact]
     public void Remove_Port_AlsoRemovesItsLabel()
     {
-        ServiceSpec spec = Service.Replicated("web").Image("nginx").Publish("30000:80,local=true").Publish("30001:81,local=true");
+        ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Publish("30000:80,local=true").Publish("30001:81,local=true");
 
         Assert.True(PortPublication.Remove(spec, 80, Protocol.Tcp));
         Assert.False(PortPublication.Remove(spec, 80, Protocol.Tcp));
@@ -70,7 +70,7 @@ public sealed class PublishTextTests
     [Fact]
     public void ReplaceIn_SamePublishedPort_ReplacesOnlyThisPort()
     {
-        ServiceSpec spec = Service.Replicated("web")
+        ServiceSpec spec = ServiceBuilder.Replicated("web")
             .Image("nginx")
             .Publish("30000:80,local=true").Publish("30001:81").Publish("30000:53/udp");
 
@@ -85,7 +85,7 @@ public sealed class PublishTextTests
     [Fact]
     public void ReplaceIn_SecondPortOfOneTarget_KeepsTheSharedLabel()
     {
-        ServiceSpec spec = Service.Replicated("web").Image("nginx").Publish("30000:80,local=true").Publish("30001:80,local=true");
+        ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Publish("30000:80,local=true").Publish("30001:80,local=true");
 
         PublishText.Parse("30001:81")[0].ReplaceIn(spec);
 
@@ -98,7 +98,7 @@ public sealed class PublishTextTests
     [InlineData("30000:80", "10.0.0.5:30001:80")]
     public void ReplaceIn_OtherOptionsForTheSameTarget_IsRejectedAndChangesNoOption(string first, string second)
     {
-        ServiceSpec spec = Service.Replicated("web").Image("nginx").Publish(first);
+        ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Publish(first);
         ServiceSpec before = spec.Clone();
 
         SwarmException error = Assert.Throws<SwarmException>(() => PublishText.Parse(second)[0].ReplaceIn(spec));
@@ -110,7 +110,7 @@ public sealed class PublishTextTests
     [Fact]
     public void ReplaceIn_SamePublishedPortWithOtherOptions_ChangesThem()
     {
-        ServiceSpec spec = Service.Replicated("web").Image("nginx").Publish("30000:80,local=true");
+        ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Publish("30000:80,local=true");
 
         PublishText.Parse("10.0.0.5:30000:80")[0].ReplaceIn(spec);
 

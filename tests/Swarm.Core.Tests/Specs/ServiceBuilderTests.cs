@@ -14,7 +14,7 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Replicated_WithImageAndPort_SetsNothingElse()
     {
-        ServiceSpec spec = Service.Replicated("web", 3).Image("nginx:alpine").PublishOnHost(30000, 80);
+        ServiceSpec spec = ServiceBuilder.Replicated("web", 3).Image("nginx:alpine").PublishOnHost(30000, 80);
 
         Assert.Equal(
             new ServiceSpec
@@ -33,33 +33,33 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Modes_AreSet()
     {
-        Assert.NotNull(Service.Global("agent").Image("nginx").Build().Global);
-        Assert.NotNull(Service.GlobalJob("scan").Image("nginx").Build().GlobalJob);
+        Assert.NotNull(ServiceBuilder.Global("agent").Image("nginx").Build().Global);
+        Assert.NotNull(ServiceBuilder.GlobalJob("scan").Image("nginx").Build().GlobalJob);
         Assert.Equal(
             new ReplicatedJob { TotalCompletions = 5, MaxConcurrent = 2 },
-            Service.ReplicatedJob("import", completions: 5, maxConcurrent: 2).Image("nginx").Build().ReplicatedJob);
+            ServiceBuilder.ReplicatedJob("import", completions: 5, maxConcurrent: 2).Image("nginx").Build().ReplicatedJob);
     }
 
     [Fact]
     public void Labels_OfJobsAndRestarts_AreSet()
     {
-        ServiceSpec job = Service.GlobalJob("scan").Image("nginx")
+        ServiceSpec job = ServiceBuilder.GlobalJob("scan").Image("nginx")
             .Schedule("30 3 * * *", "Europe/Vienna", JobOverlap.Wait, TimeSpan.FromHours(1)).KeepRuns(7).StartAfter("database", "cache");
         JobSchedule schedule = JobSchedule.Find(job)!;
         Assert.Equal(("30 3 * * *", JobOverlap.Wait, 7), (schedule.Expression, schedule.Overlap, JobRuns.GetHistory(job.Annotations)));
         Assert.Equal(["database", "cache"], StartOrder.GetServices(job.Annotations));
 
-        ServiceSpec web = Service.Replicated("web").Image("nginx").GrowingRestartDelay(TimeSpan.FromMinutes(5));
+        ServiceSpec web = ServiceBuilder.Replicated("web").Image("nginx").GrowingRestartDelay(TimeSpan.FromMinutes(5));
         Assert.Equal(TimeSpan.FromMinutes(5), RestartBackoff.GetMaxDelay(web.Annotations));
 
-        Assert.Throws<InvalidOperationException>(static () => Service.Replicated("web").Schedule("@daily"));
-        Assert.Throws<SwarmException>(static () => Service.GlobalJob("scan").Schedule("daily"));
+        Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Replicated("web").Schedule("@daily"));
+        Assert.Throws<SwarmException>(static () => ServiceBuilder.GlobalJob("scan").Schedule("daily"));
     }
 
     [Fact]
     public void Container_Options_ReplaceThoseWithTheSameName()
     {
-        ContainerSpec container = Service.Replicated("web")
+        ContainerSpec container = ServiceBuilder.Replicated("web")
             .Image("nginx")
             .Container(c => c
                 .Command("/bin/sh", "-c").Arguments("true").User("1000:1000").StopGracePeriod(TimeSpan.FromSeconds(30))
@@ -80,13 +80,13 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Process_AndWork_HaveTheirPayload()
     {
-        TaskSpec process = Service.Replicated("a")
+        TaskSpec process = ServiceBuilder.Replicated("a")
             .Process("/bin/app", "--fast")
             .Process(p => p
                 .Env("A", "1").Directory("/tmp").User("nobody").StopGracePeriod(TimeSpan.FromSeconds(3))
                 .Secret("s").Secret("s").Config("c"))
             .Build().Task;
-        TaskSpec work = Service.Replicated("b")
+        TaskSpec work = ServiceBuilder.Replicated("b")
             .Work("mailer", "x")
             .Work(w => w.Setting("Queue", "in").StopGracePeriod(TimeSpan.Zero).ClusterVolume("data"))
             .Build().Task;
@@ -118,17 +118,17 @@ public sealed class ServiceBuilderTests
     {
         var payload = new StringValue { Value = "/srv/site" };
 
-        ServiceSpec spec = Service.Replicated("site").Image("nginx").Runtime("folder", payload);
+        ServiceSpec spec = ServiceBuilder.Replicated("site").Image("nginx").Runtime("folder", payload);
 
         Assert.Equal(new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(payload) } }, spec.Task);
-        SwarmException error = Assert.Throws<SwarmException>(() => Service.Replicated("site").Runtime("a", payload).Build());
+        SwarmException error = Assert.Throws<SwarmException>(() => ServiceBuilder.Replicated("site").Runtime("a", payload).Build());
         Assert.Equal(SpecRules.GenericKind.Id, error.Reason);
     }
 
     [Fact]
     public void Placement_AndPolicies_AreSet()
     {
-        ServiceSpec spec = Service.Replicated("web")
+        ServiceSpec spec = ServiceBuilder.Replicated("web")
             .Image("nginx")
             .Label("tier", "front")
             .Constraint("node.role==worker").SpreadOver("node.labels.zone").MaxReplicasPerNode(2)
@@ -160,14 +160,14 @@ public sealed class ServiceBuilderTests
             },
             spec.Update);
         Assert.Equal(PortConfig.Types.Protocol.Udp, Assert.Single(spec.Endpoint.Ports).Protocol);
-        Assert.Equal(RestartPolicy.Types.RestartCondition.None, Service.From(spec).NeverRestart().Build().Task.Restart.Condition);
-        Assert.Equal(RestartPolicy.Types.RestartCondition.Any, Service.From(spec).RestartAlways().Build().Task.Restart.Condition);
+        Assert.Equal(RestartPolicy.Types.RestartCondition.None, ServiceBuilder.From(spec).NeverRestart().Build().Task.Restart.Condition);
+        Assert.Equal(RestartPolicy.Types.RestartCondition.Any, ServiceBuilder.From(spec).RestartAlways().Build().Task.Restart.Condition);
     }
 
     [Fact]
     public void Container_WithSystemSettings_HasThem()
     {
-        ServiceSpec service = Service.Replicated("db")
+        ServiceSpec service = ServiceBuilder.Replicated("db")
             .ReserveResource("gpu", 2).ReserveResource("gpu").ReserveResource("ssd", 3)
             .Container(static c => c.Image("postgres").Hostname("db-{{.Task.Slot}}").Host("cache", "10.0.0.5").Dns("1.1.1.1").Groups("disk").Tty()
                 .Init().ReadOnly().DropCapability("ALL").AddCapability("CAP_CHOWN").Ulimit("nofile", 1024).Sysctl("a.b", "1")
@@ -188,7 +188,7 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void ChangeHealthCheck_OfAnExistingCheck_KeepsItsOtherValues()
     {
-        ServiceBuilder service = Service.Replicated("db").Image("postgres").Container(static c => c.HealthCheck("a", retries: 2));
+        ServiceBuilder service = ServiceBuilder.Replicated("db").Image("postgres").Container(static c => c.HealthCheck("a", retries: 2));
 
         Assert.Equal(new HealthConfig { Test = { "CMD-SHELL", "b" }, Retries = 2 }, Check(static c => c.ChangeHealthCheck("b")));
         Assert.Equal(new HealthConfig { Test = { "NONE" } }, Check(static c => c.NoHealthCheck()));
@@ -200,7 +200,7 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Publish_WithOptions_SetsTheLabelOfThePort()
     {
-        ServiceSpec spec = Service.Replicated("web")
+        ServiceSpec spec = ServiceBuilder.Replicated("web")
             .Image("nginx")
             .Publish(30000, 80, new PublishOptions(IsLocal: true, IPAddress.Parse("10.0.0.5")))
             .Publish("30053:53/udp,local=true")
@@ -220,7 +220,7 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Network_WithAliases_HasThem()
     {
-        ServiceSpec spec = Service.Replicated("db").Image("postgres").Network("back", "database", "store").Network("front");
+        ServiceSpec spec = ServiceBuilder.Replicated("db").Image("postgres").Network("back", "database", "store").Network("front");
 
         Assert.Equal(
             [
@@ -233,12 +233,12 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void From_ExistingSpec_KeepsUnknownFieldsAndDoesNotChangeIt()
     {
-        ServiceSpec stored = Service.Replicated("web").Process("/bin/app").Label("a", "1");
+        ServiceSpec stored = ServiceBuilder.Replicated("web").Process("/bin/app").Label("a", "1");
         stored.MergeFrom(UnknownField(7));
         stored.Task.Generic.Payload.Value = ByteString.CopyFrom([.. stored.Task.Generic.Payload.Value, .. UnknownField(8)]);
         ServiceSpec before = stored.Clone();
 
-        ServiceSpec edited = Service.From(stored).Replicas(4).Process(static p => p.Env("A", "1"));
+        ServiceSpec edited = ServiceBuilder.From(stored).Replicas(4).Process(static p => p.Env("A", "1"));
 
         Assert.Equal(before, stored);
         Assert.Equal(4UL, edited.Replicated.Replicas);
@@ -252,7 +252,7 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Build_Result_DoesNotFollowLaterChanges()
     {
-        ServiceBuilder builder = Service.Replicated("web").Image("nginx:1");
+        ServiceBuilder builder = ServiceBuilder.Replicated("web").Image("nginx:1");
         ServiceSpec first = builder.Build();
 
         builder.Image("nginx:2").Change(static spec => spec.Task.ForceUpdate++);
@@ -264,7 +264,7 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Build_InvalidSetting_HasTheReasonAndItsArguments()
     {
-        SwarmException error = Assert.Throws<SwarmException>(static () => Service.Replicated("web").Image("Nginx").Build());
+        SwarmException error = Assert.Throws<SwarmException>(static () => ServiceBuilder.Replicated("web").Image("Nginx").Build());
 
         Assert.Equal(SpecRules.ImageForm.Id, error.Reason);
         Assert.Equal(["Nginx"], error.Arguments);
@@ -274,10 +274,10 @@ public sealed class ServiceBuilderTests
     [Fact]
     public void Numbers_OutOfRange_AreRejectedAtOnce()
     {
-        Assert.Throws<ArgumentOutOfRangeException>(static () => Service.Replicated("web", -1));
-        Assert.Throws<ArgumentOutOfRangeException>(static () => Service.Replicated("web").PublishOnHost(70_000, 80));
-        Assert.Throws<ArgumentOutOfRangeException>(static () => Service.Replicated("web").Publish(80, 0));
-        Assert.Throws<InvalidOperationException>(static () => Service.Global("web").Replicas(2));
+        Assert.Throws<ArgumentOutOfRangeException>(static () => ServiceBuilder.Replicated("web", -1));
+        Assert.Throws<ArgumentOutOfRangeException>(static () => ServiceBuilder.Replicated("web").PublishOnHost(70_000, 80));
+        Assert.Throws<ArgumentOutOfRangeException>(static () => ServiceBuilder.Replicated("web").Publish(80, 0));
+        Assert.Throws<InvalidOperationException>(static () => ServiceBuilder.Global("web").Replicas(2));
     }
 
     // Field 1000 of a message, with a small number.

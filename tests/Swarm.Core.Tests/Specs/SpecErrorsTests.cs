@@ -36,7 +36,7 @@ public sealed class SpecErrorsTests
     [Fact]
     public void Explain_PortPublishedTwice_NamesThePort()
     {
-        ServiceBuilder service = Service.Replicated("web").Image("nginx").Publish(8080, 80).Publish(8080, 81);
+        ServiceBuilder service = ServiceBuilder.Replicated("web").Image("nginx").Publish(8080, 80).Publish(8080, 81);
 
         SwarmException error = Assert.Throws<SwarmException>(() => service.Build());
 

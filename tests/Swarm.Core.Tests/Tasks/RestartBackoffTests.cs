@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core.Tests;
 
@@ -63,14 +63,14 @@ public sealed class RestartBackoffTests
     [InlineData(3, TaskState.Running, 60, false)]
     public void IsCrashLoop_RestartsAndState_Decide(int restarts, TaskState state, int seconds, bool expected)
     {
-        ApiTask task = Create(restarts, null, "task");
+        ClusterTask task = Create(restarts, null, "task");
         task.DesiredState = TaskState.Running;
-        task.Status = new Api.Objects.TaskStatus { State = state, Timestamp = new Timestamp() };
+        task.Status = new ClusterTaskStatus { State = state, Timestamp = new Timestamp() };
 
         Assert.Equal(expected, RestartBackoff.IsCrashLoop(task, DateTimeOffset.UnixEpoch.AddSeconds(seconds)));
     }
 
-    private static ApiTask Create(int restarts, string? max, string id) => new()
+    private static ClusterTask Create(int restarts, string? max, string id) => new()
     {
         Id = id,
         Annotations = restarts == 0

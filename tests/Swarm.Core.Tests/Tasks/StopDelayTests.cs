@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core.Tests;
 
@@ -15,7 +15,7 @@ public sealed class StopDelayTests
     {
         StopDelay.Validate(Labelled(text));
 
-        Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), StopDelay.Get(new ApiTask { ServiceAnnotations = Labelled(text) }));
+        Assert.Equal(TimeSpan.FromMilliseconds(milliseconds), StopDelay.Get(new ClusterTask { ServiceAnnotations = Labelled(text) }));
         Assert.Equal(text, StopDelay.Format(TimeSpan.FromMilliseconds(milliseconds)));
     }
 
@@ -32,11 +32,11 @@ public sealed class StopDelayTests
 
         Assert.Equal(
             $"the label swarm.ext.v1.stop-delay is \"{text}\": use a number of seconds from 0 to 300, without a unit", error.Message);
-        Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ApiTask { ServiceAnnotations = Labelled(text) }));
+        Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ClusterTask { ServiceAnnotations = Labelled(text) }));
     }
 
     [Fact]
-    public void Get_NoLabel_IsZero() => Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ApiTask()));
+    public void Get_NoLabel_IsZero() => Assert.Equal(TimeSpan.Zero, StopDelay.Get(new ClusterTask()));
 
     [Fact]
     public void Format_TooLong_IsRejected() =>

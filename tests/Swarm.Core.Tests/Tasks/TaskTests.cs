@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Core.Tests;
 
@@ -24,7 +24,7 @@ public sealed class TaskTests
     [InlineData(TaskState.Shutdown, TaskState.Running, false)]
     [InlineData(TaskState.Remove, TaskState.Running, false)]
     public void IsActive_WantedAndNotOver(TaskState desired, TaskState observed, bool active) =>
-        Assert.Equal(active, new ApiTask { DesiredState = desired, Status = new Api.Objects.TaskStatus { State = observed } }.IsActive());
+        Assert.Equal(active, new ClusterTask { DesiredState = desired, Status = new ClusterTaskStatus { State = observed } }.IsActive());
 
     [Theory]
     [InlineData(TaskState.Running, true)]
@@ -32,15 +32,15 @@ public sealed class TaskTests
     [InlineData(TaskState.Shutdown, false)]
     [InlineData(TaskState.Orphaned, false)]
     public void HoldsClaims_UntilTheWorkIsOver(TaskState observed, bool holds) =>
-        Assert.Equal(holds, new ApiTask { DesiredState = TaskState.Remove, Status = new Api.Objects.TaskStatus { State = observed } }.HoldsResources());
+        Assert.Equal(holds, new ClusterTask { DesiredState = TaskState.Remove, Status = new ClusterTaskStatus { State = observed } }.HoldsResources());
 
     [Fact]
-    public void ObservedState_NoStatus_IsNew() => Assert.Equal(TaskState.New, new ApiTask().ObservedState());
+    public void ObservedState_NoStatus_IsNew() => Assert.Equal(TaskState.New, new ClusterTask().ObservedState());
 
     [Fact]
     public void Name_ReplicatedGlobalAndOwn()
     {
-        var task = new ApiTask { Id = "id1", NodeId = "node1", ServiceAnnotations = new Annotations { Name = "web" } };
+        var task = new ClusterTask { Id = "id1", NodeId = "node1", ServiceAnnotations = new Annotations { Name = "web" } };
 
         Assert.Equal("web.node1.id1", TaskNaming.Name(task));
         task.Slot = 3;
@@ -56,14 +56,14 @@ public sealed class TaskTests
     [InlineData("c1", "13f106a1b2c3d4e5f6", "container 13f106a1b2c3")]
     public void AttachedContainer_HasTheShortIdOfItsEngine(string requested, string reported, string expected)
     {
-        var task = new ApiTask
+        var task = new ClusterTask
         {
             Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = requested } },
-            Status = new Api.Objects.TaskStatus { Container = new ContainerStatus { ContainerId = reported } },
+            Status = new ClusterTaskStatus { Container = new ContainerStatus { ContainerId = reported } },
         };
 
         Assert.Equal(expected, AttachedContainer.Describe(task));
-        Assert.Equal("", AttachedContainer.GetShortId(new ApiTask { Status = task.Status }));
+        Assert.Equal("", AttachedContainer.GetShortId(new ClusterTask { Status = task.Status }));
     }
 
     [Theory]

@@ -107,7 +107,7 @@ public sealed class DataVersionTests
         return new Secret
         {
             Spec = new SecretSpec { Annotations = annotations },
-            Meta = new Meta { Version = new Api.Objects.Version { Index = index }, CreatedAt = time, UpdatedAt = time },
+            Meta = new Meta { Version = new ObjectVersion { Index = index }, CreatedAt = time, UpdatedAt = time },
         };
     }
 }

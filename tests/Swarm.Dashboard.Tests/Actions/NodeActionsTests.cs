@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Dashboard.Actions;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using ClusterSnapshot = Swarm.Dashboard.Actions.ClusterSnapshot;
 
@@ -20,7 +19,7 @@ public sealed class NodeActionsTests
     [Fact]
     public void Drain_ForecastsTheMoves()
     {
-        ApiTask[] tasks =
+        ClusterTask[] tasks =
         [
             Samples.Task(_web, 1, node: 1), Samples.Task(_web, 2, node: 2), Samples.Task(_database, 1, node: 1),
             Samples.Task(_agent, 0, node: 1), Samples.Task(_agent, 0, node: 2), Samples.Task(_agent, 0, node: 3),
@@ -116,7 +115,7 @@ public sealed class NodeActionsTests
         AssertRejected("node-1 is already paused", Plan(1, [Samples.Node(1, availability: Availability.Pause)]).Pause);
     }
 
-    private NodeActions Plan(int node, Node[] nodes, params ApiTask[] tasks) =>
+    private NodeActions Plan(int node, Node[] nodes, params ClusterTask[] tasks) =>
         new(nodes[node - 1], new ClusterSnapshot(nodes, [_web, _database, _agent], tasks, Samples.Now));
 
     private static void AssertRejected(string message, Func<PlannedAction> plan)

@@ -8,7 +8,6 @@ using Swarm.Core;
 using Swarm.Dashboard.Actions;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using ClusterSnapshot = Swarm.Dashboard.Actions.ClusterSnapshot;
 
 namespace Swarm.Dashboard.Tests.Actions;
@@ -214,10 +213,10 @@ public sealed class ServiceActionsTests
         Assert.Equal(["After that, no task of web runs. The service and its settings stay."], preview.Warnings);
     }
 
-    private static ApiTask[] Tasks(Service service, int count) =>
+    private static ClusterTask[] Tasks(Service service, int count) =>
         [.. Enumerable.Range(1, count).Select(slot => Samples.Task(service, (ulong)slot))];
 
-    private static ServiceActions Plan(Service service, params ApiTask[] tasks) =>
+    private static ServiceActions Plan(Service service, params ClusterTask[] tasks) =>
         new(service, new ClusterSnapshot(Nodes, [service], tasks, Samples.Now));
 
     private static void AssertRejected(string message, Func<PlannedAction> plan)

@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Dashboard.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Tests.Rows;
 
@@ -87,7 +86,7 @@ public sealed class ClusterRowsTests
         _rows.TakeChanges();
         _rows.Retain<Node>(new HashSet<string> { "n1" });
         _rows.Retain<Service>(new HashSet<string> { "web" });
-        _rows.Retain<ApiTask>(new HashSet<string> { "web-1-1-0" });
+        _rows.Retain<ClusterTask>(new HashSet<string> { "web-1-1-0" });
 
         Assert.Equal(["n2", "old", "old-1-1-0"], _rows.Read(_rows.TakeChanges(), null).Removed);
     }
@@ -122,7 +121,7 @@ public sealed class ClusterRowsTests
     {
         int replicas = step / 3 % 4;
         Service service = Samples.Service($"s{step % 3}", replicas == 3 ? null : (ulong)replicas);
-        ApiTask task = Samples.Task(
+        ClusterTask task = Samples.Task(
             service,
             slot: (ulong)(step / 12 % 3),
             node: step / 36 % 3,

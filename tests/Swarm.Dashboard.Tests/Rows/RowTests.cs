@@ -7,7 +7,6 @@ using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Rows;
 using Swarm.Dashboard.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Dashboard.Tests.Rows;
 
@@ -18,8 +17,8 @@ public sealed class RowTests
     [Fact]
     public void Task_WithAReplacement_HasNoRowAfterItsEnd()
     {
-        ApiTask failed = Samples.Task(_service, 1, state: TaskState.Failed, desired: TaskState.Shutdown, error: "exit code 3");
-        ApiTask next = Samples.Task(_service, 1, state: TaskState.Starting, age: 1);
+        ClusterTask failed = Samples.Task(_service, 1, state: TaskState.Failed, desired: TaskState.Shutdown, error: "exit code 3");
+        ClusterTask next = Samples.Task(_service, 1, state: TaskState.Starting, age: 1);
 
         TaskRow row = Assert.Single(TaskRows.Create(_service, [failed, next]));
 
@@ -29,8 +28,8 @@ public sealed class RowTests
     [Fact]
     public void Task_ThatStops_HasARowUntilItsEnd()
     {
-        ApiTask old = Samples.Task(_service, 1, desired: TaskState.Shutdown);
-        ApiTask next = Samples.Task(_service, 1, state: TaskState.Ready, desired: TaskState.Ready, age: 1);
+        ClusterTask old = Samples.Task(_service, 1, desired: TaskState.Shutdown);
+        ClusterTask next = Samples.Task(_service, 1, state: TaskState.Ready, desired: TaskState.Ready, age: 1);
 
         Assert.Equal([(old.Id, true), (next.Id, false)], TaskRows.Create(_service, [old, next]).Select(r => (r.Id, r.IsStopping)));
     }
@@ -38,7 +37,7 @@ public sealed class RowTests
     [Fact]
     public void Task_WithoutAReplacement_KeepsItsRow_UnlessItsSlotIsNotNeeded()
     {
-        ApiTask failed = Samples.Task(_service, 2, state: TaskState.Failed, desired: TaskState.Shutdown, error: "no memory");
+        ClusterTask failed = Samples.Task(_service, 2, state: TaskState.Failed, desired: TaskState.Shutdown, error: "no memory");
 
         Assert.Equal("no memory", Assert.Single(TaskRows.Create(_service, [failed])).Reason);
         Assert.Empty(TaskRows.Create(Samples.Service("web", 1), [failed]));
@@ -50,8 +49,8 @@ public sealed class RowTests
     {
         Service job = Samples.Service("import", 1);
         job.Spec.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1, MaxConcurrent = 1 };
-        ApiTask failed = Samples.Task(job, 0, node: 1, state: TaskState.Failed, desired: TaskState.Shutdown, error: "exit code 3");
-        ApiTask next = Samples.Task(job, 0, node: 2, age: 1);
+        ClusterTask failed = Samples.Task(job, 0, node: 1, state: TaskState.Failed, desired: TaskState.Shutdown, error: "exit code 3");
+        ClusterTask next = Samples.Task(job, 0, node: 2, age: 1);
 
         Assert.Equal(next.Id, Assert.Single(TaskRows.Create(job, [failed, next])).Id);
     }
@@ -59,7 +58,7 @@ public sealed class RowTests
     [Fact]
     public void Task_ThatWaits_SaysWhy()
     {
-        ApiTask task = Samples.Task(_service, 1, node: 0, state: TaskState.Pending, error: "no suitable node");
+        ClusterTask task = Samples.Task(_service, 1, node: 0, state: TaskState.Pending, error: "no suitable node");
 
         TaskRow row = Assert.Single(TaskRows.Create(_service, [task]));
 

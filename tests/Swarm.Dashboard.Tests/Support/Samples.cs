@@ -2,10 +2,7 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Dashboard.Tests.Support;
 
@@ -49,7 +46,7 @@ internal static class Samples
             spec.Global = new GlobalService();
         }
 
-        return new Service { Id = name, Meta = Meta(0), Spec = spec, SpecVersion = new Version { Index = 3 } };
+        return new Service { Id = name, Meta = Meta(0), Spec = spec, SpecVersion = new ObjectVersion { Index = 3 } };
     }
 
     /// <summary>Creates a task.</summary>
@@ -60,7 +57,7 @@ internal static class Samples
     /// <param name="desired">The desired state.</param>
     /// <param name="age">The order of the tasks of a slot. A higher number is newer.</param>
     /// <param name="error">The error in the status.</param>
-    public static ApiTask Task(
+    public static ClusterTask Task(
         Service service,
         ulong slot,
         int node = 1,
@@ -78,11 +75,11 @@ internal static class Samples
             SpecVersion = service.SpecVersion,
             ServiceAnnotations = service.Spec.Annotations,
             DesiredState = desired,
-            Status = new TaskStatus { State = state, Err = error, Timestamp = Timestamp.FromDateTimeOffset(Now) },
+            Status = new ClusterTaskStatus { State = state, Err = error, Timestamp = Timestamp.FromDateTimeOffset(Now) },
         };
 
     private static Meta Meta(int age) => new()
     {
-        Version = new Version { Index = StoredVersion }, CreatedAt = Timestamp.FromDateTimeOffset(Now.AddSeconds(age)),
+        Version = new ObjectVersion { Index = StoredVersion }, CreatedAt = Timestamp.FromDateTimeOffset(Now.AddSeconds(age)),
     };
 }

@@ -32,15 +32,15 @@ internal static class Shop
     public static IEnumerable<ServiceBuilder> Services =>
     [
         .. Replicated.Select(static s => WithStack(
-            Service.Replicated(s.Name, s.Replicas).Image(s.Image).Update(parallelism: 10, delay: TimeSpan.FromSeconds(1)), s.Name)),
-        .. Global.Select(static s => Service.Global(s.Name).Image(s.Image)),
+            ServiceBuilder.Replicated(s.Name, s.Replicas).Image(s.Image).Update(parallelism: 10, delay: TimeSpan.FromSeconds(1)), s.Name)),
+        .. Global.Select(static s => ServiceBuilder.Global(s.Name).Image(s.Image)),
     ];
 
     /// <summary>Gets two services with problems: one ends again and again, and no node has enough memory for the other.</summary>
     public static IEnumerable<ServiceBuilder> Problems =>
     [
-        Service.Replicated("billing", 1).Image("shop/billing" + SimulatedContainers.BrokenTag).RestartAlways(TimeSpan.FromSeconds(10)),
-        Service.Replicated("forecast", 1).Image("shop/forecast:1.0").Reserve(memory: "64g"),
+        ServiceBuilder.Replicated("billing", 1).Image("shop/billing" + SimulatedContainers.BrokenTag).RestartAlways(TimeSpan.FromSeconds(10)),
+        ServiceBuilder.Replicated("forecast", 1).Image("shop/forecast:1.0").Reserve(memory: "64g"),
     ];
 
     private static ServiceBuilder WithStack(ServiceBuilder service, string name) =>

@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 
@@ -32,7 +31,7 @@ internal sealed class SimulatedContainers() : ExecutorBase(RuntimePlugins.Docker
     public override Task ReconcileAsync(IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         Task.CompletedTask;
 
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies) => new SimulatedController(
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) => new SimulatedController(
         task,
         _containers.GetOrAdd(task.Id, _ => new SimulatedContainer(task.ServiceId, Interlocked.Increment(ref _count))),
         () => _containers.TryRemove(task.Id, out _));

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Runtime.CompilerServices;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.DashboardPage.Tests.Simulation;
 
 /// <summary>Controls one simulated container.</summary>
-internal sealed class SimulatedController(ApiTask task, SimulatedContainer container, Action remove)
+internal sealed class SimulatedController(ClusterTask task, SimulatedContainer container, Action remove)
     : TaskControllerBase(task), ITaskLogSource, ITaskUsageSource
 {
     public async IAsyncEnumerable<TaskLogLine> ReadLogsAsync(

@@ -10,7 +10,6 @@ using Swarm.Docker.Testing;
 using Swarm.Runtime;
 using Swarm.Runtime.Docker;
 using Swarm.Runtime.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using Resources = Swarm.Api.Resources;
 using ContainerSpec = Swarm.Api.ContainerSpec;
 using ResourceRequirements = Swarm.Api.ResourceRequirements;
@@ -74,7 +73,7 @@ internal sealed class DockerTarget(Uri endpoint, DockerClient others, string pla
         return task;
     }
 
-    public async ValueTask<WorkObservation> ObserveAsync(ApiTask task, CancellationToken cancellationToken)
+    public async ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         var desired = new ContainersListParameters
         {

@@ -7,7 +7,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 using Resources = Swarm.Api.Resources;
 using ResourceRequirements = Swarm.Api.ResourceRequirements;
 
@@ -68,7 +67,7 @@ public sealed class TaskEndsTests(TaskEndsTests.SharedEngine shared) : IClassFix
     {
         // The engine watches the memory of a container only after its start is complete. If the container is killed earlier, the reason is
         // lost.
-        ApiTask hungry = EngineUnderTest.TaskOf("hungry", c =>
+        ClusterTask hungry = EngineUnderTest.TaskOf("hungry", c =>
         {
             c.Mounts.Add(new Api.Mount { Type = Api.Mount.Types.Type.Bind, Source = _place.FullName, Target = "/place" });
             c.Args.Add(["sh", "-c", "until [ -e /place/go ]; do sleep 0.1; done; exec dd if=/dev/zero of=/dev/null bs=256M count=1"]);

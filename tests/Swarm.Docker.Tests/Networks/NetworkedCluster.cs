@@ -14,7 +14,6 @@ using Swarm.EndToEnd.Testing;
 using Swarm.Networking;
 using Swarm.Networking.Agent;
 using Swarm.Runtime.Docker;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Docker.Tests.Networks;
 
@@ -164,7 +163,7 @@ public sealed class NetworkedCluster : IAsyncLifetime
         return string.Join('\n', lines);
     }
 
-    private Task<IReadOnlyList<ApiTask>> TasksAsync() => Client.Tasks.ListAsync(cancellationToken: Cancel);
+    private Task<IReadOnlyList<ClusterTask>> TasksAsync() => Client.Tasks.ListAsync(cancellationToken: Cancel);
 
     private async Task StartNodeAsync(int node)
     {

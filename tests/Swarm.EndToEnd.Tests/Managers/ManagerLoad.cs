@@ -238,7 +238,7 @@ internal sealed class ManagerLoad
     private async System.Threading.Tasks.Task UpdateAsync(Client client, string id, ulong version)
     {
         long value = Interlocked.Increment(ref _values);
-        var request = new UpdateConfigRequest { ConfigId = id, ConfigVersion = new Api.Objects.Version { Index = version } };
+        var request = new UpdateConfigRequest { ConfigId = id, ConfigVersion = new ObjectVersion { Index = version } };
         request.Spec = Spec($"{_name}-object-{Array.IndexOf(_ids, id)}", value);
         long call = _history.Call(client.Number, new VersionedInput(id, true, version, value));
         long began = Stopwatch.GetTimestamp();

@@ -5,7 +5,7 @@ using Swarm.EngineApi.Clusters;
 using Swarm.EngineApi.Systems;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Hosting;
-using Service = Swarm.Specs.Service;
+using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Clusters;
 
@@ -180,7 +180,7 @@ public sealed class ClusterRoutesTests : IAsyncDisposable
     {
         EngineApp app = await _kit.StartAsync();
         Assert.Equal(200, (await app.InitAsync()).Status);
-        await app.Node.Client.Services.CreateAsync(Service.Replicated("work", 3).Work(EngineKit.Work), Cancellation);
+        await app.Node.Client.Services.CreateAsync(ServiceBuilder.Replicated("work", 3).Work(EngineKit.Work), Cancellation);
         await Eventually.TrueAsync(() => app.Place.RunningWork == 3);
 
         Assert.Equal(200, (await app.LeaveAsync("?force=true")).Status);

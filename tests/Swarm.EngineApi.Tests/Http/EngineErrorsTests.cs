@@ -8,8 +8,7 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Tests.Support;
 using Swarm.Rpc;
-using Network = Swarm.Specs.Network;
-using Service = Swarm.Specs.Service;
+using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Http;
 
@@ -82,10 +81,10 @@ public sealed class EngineErrorsTests
         var control = new Control.ControlClient(client.Invoker);
         var spec = new SecretSpec { Annotations = new Annotations { Name = "s1" }, Data = ByteString.CopyFromUtf8("x") };
         Secret secret = await client.Secrets.CreateAsync(spec, Cancellation);
-        string network = (await client.Networks.CreateAsync(Network.Overlay("net1").Build(), Cancellation)).Id;
-        ServiceSpec web = Service.Replicated("web", 1).Image("nginx").Network("net1").Build();
+        string network = (await client.Networks.CreateAsync(NetworkBuilder.Overlay("net1").Build(), Cancellation)).Id;
+        ServiceSpec web = ServiceBuilder.Replicated("web", 1).Image("nginx").Network("net1").Build();
         string service = (await client.Services.CreateAsync(web, Cancellation)).Id;
-        ServiceSpec wrong = Service.Replicated("wrong", 1).Image("nginx").Build();
+        ServiceSpec wrong = ServiceBuilder.Replicated("wrong", 1).Image("nginx").Build();
         wrong.Task.Placement = new Placement { Constraints = { "node.role=worker" } };
 
         await AssertErrorAsync(
@@ -95,7 +94,7 @@ public sealed class EngineErrorsTests
             "rpc error: code = AlreadyExists desc = name conflicts with an existing object: service web already exists",
             () => client.Services.CreateAsync(web, Cancellation));
         await AssertErrorAsync(
-            409, "network with name net1 already exists", () => client.Networks.CreateAsync(Network.Overlay("net1").Build(), Cancellation));
+            409, "network with name net1 already exists", () => client.Networks.CreateAsync(NetworkBuilder.Overlay("net1").Build(), Cancellation));
         await AssertErrorAsync(
             400,
             $"rpc error: code = FailedPrecondition desc = network {network} is in use by service {service}",
@@ -108,7 +107,7 @@ public sealed class EngineErrorsTests
             new UpdateSecretRequest
             {
                 SecretId = secret.Id,
-                SecretVersion = new Api.Objects.Version { Index = secret.Meta.Version.Index + 1 },
+                SecretVersion = new ObjectVersion { Index = secret.Meta.Version.Index + 1 },
                 Spec = secret.Spec,
             },
             cancellationToken: Cancellation));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.EngineApi.Logs;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Tests.Logs;
 
@@ -53,5 +53,5 @@ public sealed class LogContextsTests
         Assert.Equal("t2", _contexts.Complete(new LogContext()).TaskId);
     }
 
-    private static ApiTask CreateTask(string id, string nodeId) => new() { Id = id, NodeId = nodeId, ServiceId = "s" };
+    private static ClusterTask CreateTask(string id, string nodeId) => new() { Id = id, NodeId = nodeId, ServiceId = "s" };
 }

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Binary;
 using System.Text;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.EngineApi.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
-using Service = Swarm.Specs.Service;
+using Swarm.Specs;
 
 namespace Swarm.EngineApi.Tests.Logs;
 
@@ -30,9 +30,9 @@ public sealed class LogRoutesTests : IAsyncDisposable
         await app.Node.Client.Services.UpdateAsync(service.Id, static spec => spec.Replicated.Replicas = 2, Cancellation);
         (int Stream, string Text)[] second = [await ReadFrameAsync(logs), await ReadFrameAsync(logs)];
 
-        ApiTask[] tasks = [.. app.Node.Manager!.Writer.Committed.TasksByService(service.Id)];
+        ClusterTask[] tasks = [.. app.Node.Manager!.Writer.Committed.TasksByService(service.Id)];
         Assert.Equal(2, tasks.Length);
-        foreach ((ApiTask task, (int Stream, string Text)[] lines) in tasks.Zip([first, second]))
+        foreach ((ClusterTask task, (int Stream, string Text)[] lines) in tasks.Zip([first, second]))
         {
             string details = $"com.docker.swarm.node.id={app.Node.NodeId},com.docker.swarm.service.id={service.Id},"
                 + $"com.docker.swarm.task.id={task.Id}";
@@ -46,7 +46,7 @@ public sealed class LogRoutesTests : IAsyncDisposable
         EngineApp app = await _kit.StartManagerAsync();
         ServiceHandle service = await CreateServiceAsync(app);
         await Eventually.TrueAsync(() => app.Place.RunningWork == 1);
-        ApiTask task = app.Node.Manager!.Writer.Committed.TasksByService(service.Id).Single();
+        ClusterTask task = app.Node.Manager!.Writer.Committed.TasksByService(service.Id).Single();
 
         EngineResponse logs = await app.GetAsync($"/v1.41/tasks/{task.Id}/logs?stdout=1&tail=5");
 
@@ -72,7 +72,7 @@ public sealed class LogRoutesTests : IAsyncDisposable
     }
 
     private static Task<ServiceHandle> CreateServiceAsync(EngineApp app) =>
-        app.Node.Client.Services.CreateAsync(Service.Replicated("printer", 1).Work(EngineKit.Work), Cancellation);
+        app.Node.Client.Services.CreateAsync(ServiceBuilder.Replicated("printer", 1).Work(EngineKit.Work), Cancellation);
 
     private static async Task<(int Stream, string Text)> ReadFrameAsync(Stream logs)
     {

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Tests.Objects;
 
@@ -17,7 +16,7 @@ public sealed class ClusterObjectsTests
     {
         Services = { CreateService(Web, "web"), CreateService(Api, "web-api"), CreateService("bb", "aa11") },
         Nodes = { CreateNode("n1", "node1"), CreateNode("n2", "node2"), CreateNode("n3", "node2") },
-        Tasks = { new ApiTask { Id = "t1", Slot = 1, ServiceAnnotations = new Annotations { Name = "web" } } },
+        Tasks = { new ClusterTask { Id = "t1", Slot = 1, ServiceAnnotations = new Annotations { Name = "web" } } },
     });
 
     [Theory]
@@ -51,8 +50,8 @@ public sealed class ClusterObjectsTests
     [Fact]
     public void Find_CompleteNameOfATask_GivesTheTask()
     {
-        Assert.Equal("t1", ClusterObjects.Find<ApiTask>(State, "task", "web.1.t1").Id);
-        Assert.Null(ClusterObjects.TryFind<ApiTask>(State, "task", "web.2.t1"));
+        Assert.Equal("t1", ClusterObjects.Find<ClusterTask>(State, "task", "web.1.t1").Id);
+        Assert.Null(ClusterObjects.TryFind<ClusterTask>(State, "task", "web.2.t1"));
     }
 
     private static Service CreateService(string id, string name) =>

@@ -9,7 +9,6 @@ using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Networks;
 using Swarm.EngineApi.Nodes;
 using Swarm.EngineApi.Volumes;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.EngineApi.Tests.Objects;
 
@@ -18,7 +17,7 @@ public sealed class ObjectMappingTests
 {
     private static readonly Meta Meta = new()
     {
-        Version = new Version { Index = 495 },
+        Version = new ObjectVersion { Index = 495 },
         CreatedAt = new Timestamp { Seconds = 1795448180, Nanos = 423482813 },
         UpdatedAt = new Timestamp { Seconds = 1795448181, Nanos = 500000000 },
     };

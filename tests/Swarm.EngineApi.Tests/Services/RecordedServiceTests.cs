@@ -9,7 +9,6 @@ using Swarm.EngineApi.Services;
 using Swarm.EngineApi.Services.Specs;
 using Swarm.EngineApi.Tasks;
 using Swarm.EngineApi.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Tests.Services;
 
@@ -62,7 +61,7 @@ public sealed class RecordedServiceTests
     public void Task_StoredTask_HasTheRecordedResponse()
     {
         byte[] response = Recorded.Read("task.response");
-        ApiTask task = ApiTask.Parser.ParseJson(Encoding.UTF8.GetString(Recorded.Read("task.stored")));
+        ClusterTask task = ClusterTask.Parser.ParseJson(Encoding.UTF8.GetString(Recorded.Read("task.stored")));
         task.Spec = ReadRequest("all-options", EngineJson.Read<DockerService>(Recorded.Read("all-options.response"))).Task;
 
         Assert.Equal(Recorded.Indent(response), Recorded.Indent(EngineJson.Write(TaskMapping.ToDocker(task)).Span));

@@ -131,7 +131,7 @@ public sealed class ServiceMappingTests
     [Fact]
     public void ToSpec_ServiceOfProcesses_CanBeScaledButNotChanged()
     {
-        ServiceSpec stored = Specs.Service.Replicated("worker", 1).Process("/bin/worker").Build();
+        ServiceSpec stored = Specs.ServiceBuilder.Replicated("worker", 1).Process("/bin/worker").Build();
         DockerServiceSpec sent = ServiceSpecMapping.ToDocker(stored);
         Assert.Equal(("process", "process"), (sent.TaskTemplate.Runtime, sent.TaskTemplate.ContainerSpec!.Image));
 

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
+using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
 using static Swarm.EngineApi.Tests.Standalone.Samples;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Tests.Standalone;
 
@@ -176,7 +176,7 @@ public sealed class ContainerPlacementTests
         return error.Message;
     }
 
-    private ApiTask CreateTask(string body)
+    private ClusterTask CreateTask(string body)
     {
         JsonNode json = JsonNode.Parse(body)!;
         return ContainerTasks.Create($"new-{++_created}", json, json["HostConfig"]);

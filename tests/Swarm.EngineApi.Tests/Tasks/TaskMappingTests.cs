@@ -3,8 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Tasks;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.EngineApi.Tests.Tasks;
 
@@ -18,7 +16,7 @@ public sealed class TaskMappingTests
         "dockerexec: unhealthy container: its check ended with exit code 1")]
     public void ToDocker_ReasonOfATask_IsItsError(TaskState state, string message, string error, string shown)
     {
-        ApiTask task = Create("a", 1, new TaskStatus { State = state, Message = message, Err = error });
+        ClusterTask task = Create("a", 1, new ClusterTaskStatus { State = state, Message = message, Err = error });
 
         Assert.Equal(shown, TaskMapping.ToDocker(task).Status.Err);
     }
@@ -27,8 +25,8 @@ public sealed class TaskMappingTests
     [Fact]
     public void ToDocker_TaskStartsAfterAFailure_HasTheErrorOfThePreviousTask()
     {
-        ApiTask failed = Create("a", 1, new TaskStatus { State = TaskState.Failed, Err = "task: non-zero exit (3)" });
-        ApiTask next = Create("b", 2, new TaskStatus { State = TaskState.Ready });
+        ClusterTask failed = Create("a", 1, new ClusterTaskStatus { State = TaskState.Failed, Err = "task: non-zero exit (3)" });
+        ClusterTask next = Create("b", 2, new ClusterTaskStatus { State = TaskState.Ready });
 
         Assert.Equal("previous task: task: non-zero exit (3)", TaskMapping.ToDocker(next, [failed, next]).Status.Err);
         Assert.Equal("", TaskMapping.ToDocker(next).Status.Err);
@@ -38,14 +36,14 @@ public sealed class TaskMappingTests
     [Fact]
     public void ToDocker_TaskOfAServiceHasCompleted_SaysWhyTheCommandWaits()
     {
-        ApiTask ended = Create("a", 1, new TaskStatus { State = TaskState.Complete });
-        ApiTask ofJob = ended.WithJobIteration(new() { Index = 1 });
+        ClusterTask ended = Create("a", 1, new ClusterTaskStatus { State = TaskState.Complete });
+        ClusterTask ofJob = ended.WithJobIteration(new() { Index = 1 });
 
         Assert.StartsWith("the work has ended", TaskMapping.ToDocker(ended, [ended]).Status.Err, StringComparison.Ordinal);
         Assert.Equal(("", ""), (TaskMapping.ToDocker(ended).Status.Err, TaskMapping.ToDocker(ofJob, [ofJob]).Status.Err));
     }
 
-    private static ApiTask Create(string id, long time, TaskStatus status) => new()
+    private static ClusterTask Create(string id, long time, ClusterTaskStatus status) => new()
     {
         Id = id, Meta = new Meta { CreatedAt = new Timestamp { Seconds = time } }, Status = status, DesiredState = TaskState.Running,
     };

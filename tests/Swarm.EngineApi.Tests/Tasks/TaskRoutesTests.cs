@@ -84,10 +84,10 @@ public sealed class TaskRoutesTests(EngineCluster cluster) : IClassFixture<Engin
             foreach (NodeStatus.Types.State state in (NodeStatus.Types.State[])[NodeStatus.Types.State.Down, NodeStatus.Types.State.Ready])
             {
                 tx.Create(new Node { Id = $"{state}", Spec = new NodeSpec(), Status = new NodeStatus { State = state } });
-                tx.Create(new Api.Objects.Task
+                tx.Create(new ClusterTask
                 {
                     Id = $"on-{state}", NodeId = $"{state}", ServiceId = "removed", Spec = new TaskSpec { Container = new ContainerSpec() },
-                    DesiredState = TaskState.Remove, Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+                    DesiredState = TaskState.Remove, Status = new ClusterTaskStatus { State = TaskState.Running },
                 });
             }
         });

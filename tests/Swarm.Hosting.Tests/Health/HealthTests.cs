@@ -11,7 +11,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting.Tests;
 
@@ -147,7 +146,7 @@ public sealed class HealthTests : IDisposable
         using IHost host = builder.Build();
         await host.StartAsync(TestContext.Current.CancellationToken);
         SwarmNode node = host.Services.GetRequiredService<SwarmNode>();
-        await Eventually.TrueAsync(() => node.Manager!.Writer.Committed.All<ApiTask>().Any(t => t.Status.State == TaskState.Running));
+        await Eventually.TrueAsync(() => node.Manager!.Writer.Committed.All<ClusterTask>().Any(t => t.Status.State == TaskState.Running));
         string id = node.NodeId;
         await host.StopAsync(TestContext.Current.CancellationToken);
 
@@ -181,9 +180,9 @@ public sealed class HealthTests : IDisposable
 
         public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => inner.ConfigureAsync(node, cancellationToken);
 
-        public bool CanRun(ApiTask task) => inner.CanRun(task);
+        public bool CanRun(ClusterTask task) => inner.CanRun(task);
 
-        public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies) => inner.CreateController(task, dependencies);
+        public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies) => inner.CreateController(task, dependencies);
 
         public Task SetNetworkBootstrapKeysAsync(IReadOnlyList<EncryptionKey> keys, CancellationToken cancellationToken = default) =>
             inner.SetNetworkBootstrapKeysAsync(keys, cancellationToken);

@@ -141,7 +141,7 @@ public sealed class SeveralClustersTests : IAsyncDisposable
             return Error is null ? Task.CompletedTask : Task.FromException(Error);
         }
 
-        protected override ITaskController NewController(Api.Objects.Task task, ITaskDependencies dependencies) =>
+        protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies) =>
             throw new NotSupportedException("this executor gets no tasks");
     }
 }

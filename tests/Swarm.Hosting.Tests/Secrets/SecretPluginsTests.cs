@@ -5,9 +5,9 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Hosting.Secrets;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Hosting.Tests.Secrets;
 
@@ -19,7 +19,7 @@ public sealed class SecretPluginsTests : IDisposable
         Annotations = new Annotations { Name = "password", Labels = { ["path"] = "db/main" } }, Driver = new Driver { Name = "vault" },
     };
 
-    private static readonly ApiTask TaskOfDatabase = new()
+    private static readonly ClusterTask TaskOfDatabase = new()
     {
         Id = "t1", NodeId = "n1", ServiceId = "s1", Slot = 2, ServiceAnnotations = new Annotations { Name = "db" },
         Spec = new TaskSpec { Container = new ContainerSpec { Image = "postgres", Hostname = "db-host" } },

@@ -4,6 +4,7 @@ using Microsoft.Data.Sqlite;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Time.Testing;
+using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.Runtime;
@@ -218,7 +219,7 @@ public sealed class AddJobTests : IAsyncDisposable
     {
         await Cluster.WaitUntilAsync(
             "an attempt starts",
-            state => state.All<Api.Objects.Task>().Any(t => t.ObservedState() == Api.TaskState.Running && !_seen.Contains(t.Id)));
+            state => state.All<ClusterTask>().Any(t => t.ObservedState() == Api.TaskState.Running && !_seen.Contains(t.Id)));
         Attempt? attempt = null;
         await Eventually.TrueAsync(() => _started.TryDequeue(out attempt));
         _seen.Add(attempt!.TaskId);

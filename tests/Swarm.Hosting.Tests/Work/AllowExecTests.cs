@@ -28,7 +28,7 @@ public sealed class AllowExecTests : IDisposable
             },
             async client =>
             {
-                ServiceHandle idle = await client.Services.CreateAsync(Specs.Service.Replicated("idle").Work("idle"), cancellationToken);
+                ServiceHandle idle = await client.Services.CreateAsync(Specs.ServiceBuilder.Replicated("idle").Work("idle"), cancellationToken);
                 await idle.WaitAsync(cancellationToken: cancellationToken);
                 string task = (await client.Tasks.ListAsync(new() { ServiceIds = { idle.Id } }, cancellationToken))[0].Id;
 

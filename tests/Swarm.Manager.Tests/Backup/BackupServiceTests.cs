@@ -9,7 +9,6 @@ using Swarm.Core;
 using Swarm.Manager.Backups;
 using Swarm.Orchestration;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Backup;
 
@@ -36,7 +35,7 @@ public sealed class BackupServiceTests
                 Assert.InRange(s.Meta.Version.Index, 2UL, to.State.Index);
                 Assert.True(s.PreviousSpecVersion is null || s.PreviousSpecVersion.Index < s.SpecVersion.Index);
             });
-            Assert.Equal(0, to.State.Count<ApiTask>());
+            Assert.Equal(0, to.State.Count<ClusterTask>());
             Assert.Equal(["node-of-new"], to.State.All<Node>().Select(static n => n.Id));
         },
         iter: 30);
@@ -119,10 +118,10 @@ public sealed class BackupServiceTests
         await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [job]);
         await from.Writer.SubmitAsync(
             "run",
-            tx => tx.Create(new ApiTask
+            tx => tx.Create(new ClusterTask
             {
-                Id = "task", ServiceId = job.Id, Spec = job.Spec.Task, JobIteration = new Api.Objects.Version { Index = 1 },
-                DesiredState = TaskState.Complete, Status = new Api.Objects.TaskStatus { State = state },
+                Id = "task", ServiceId = job.Id, Spec = job.Spec.Task, JobIteration = new ObjectVersion { Index = 1 },
+                DesiredState = TaskState.Complete, Status = new ClusterTaskStatus { State = state },
             }),
             TestContext.Current.CancellationToken);
         await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), []);

@@ -5,9 +5,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Extension = Swarm.Api.Objects.Extension;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Manager.Tests.Backup;
 
@@ -90,9 +88,9 @@ internal static class RandomStore
             {
                 Id = ids.NewId(),
                 Spec = spec,
-                SpecVersion = new Version { Index = 900 },
+                SpecVersion = new ObjectVersion { Index = 900 },
                 PreviousSpec = i % 2 == 0 ? spec.WithTask(new TaskSpec { ForceUpdate = 7 }) : null,
-                PreviousSpecVersion = i % 2 == 0 ? new Version { Index = 800 } : null,
+                PreviousSpecVersion = i % 2 == 0 ? new ObjectVersion { Index = 800 } : null,
                 Endpoint = new Endpoint { Ports = { new PortConfig { TargetPort = 80, PublishedPort = (uint)(30000 + i) } } },
             });
         }
@@ -116,7 +114,7 @@ internal static class RandomStore
             Put(tx, o);
             if (o is Service service)
             {
-                tx.Create(new ApiTask { Id = "task-of-" + service.Id, ServiceId = service.Id, Spec = service.Spec.Task });
+                tx.Create(new ClusterTask { Id = "task-of-" + service.Id, ServiceId = service.Id, Spec = service.Spec.Task });
             }
         }
     }
@@ -129,7 +127,7 @@ internal static class RandomStore
             .Concat(state.All<Config>()).Concat(state.All<Volume>()).Concat(state.All<Service>())
             .Select(o => o.WithMeta(new Meta { CreatedAt = o.Meta?.CreatedAt }))
             .Select(o => o is Service s
-                ? s.WithSpecVersion(null).WithPreviousSpecVersion(s.PreviousSpecVersion is null ? null : new Version())
+                ? s.WithSpecVersion(null).WithPreviousSpecVersion(s.PreviousSpecVersion is null ? null : new ObjectVersion())
                 : (IMessage)o),
     ];
 

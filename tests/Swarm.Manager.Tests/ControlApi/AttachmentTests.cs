@@ -3,8 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
@@ -21,7 +19,7 @@ public sealed class AttachmentTests
         string id = await AttachAsync(
             harness, new NetworkAttachmentConfig { Target = target, Addresses = { "10.5.0.9" }, Aliases = { "db" } });
 
-        ApiTask task = harness.State.Get<ApiTask>(id)!;
+        ClusterTask task = harness.State.Get<ClusterTask>(id)!;
         Assert.Equal(("node", "", TaskState.New, TaskState.Running), (task.NodeId, task.ServiceId, task.Status.State, task.DesiredState));
         Assert.Equal("c1", task.Spec.Attachment.ContainerId);
         NetworkAttachmentConfig network = Assert.Single(task.Spec.Networks);
@@ -43,7 +41,7 @@ public sealed class AttachmentTests
         var error = await Assert.ThrowsAsync<SwarmException>(() => AttachAsync(harness, config));
 
         Assert.Equal((code, message), (error.Code, error.Message));
-        Assert.Equal(0, harness.State.Count<ApiTask>());
+        Assert.Equal(0, harness.State.Count<ClusterTask>());
     }
 
     [Fact]
@@ -70,12 +68,12 @@ public sealed class AttachmentTests
         // The container has ended, but its node did not detach it.
         await harness.Writer.SubmitAsync(
             "end",
-            tx => tx.Update(tx.Get<ApiTask>(first)!.WithStatus(new TaskStatus { State = TaskState.Complete })),
+            tx => tx.Update(tx.Get<ClusterTask>(first)!.WithStatus(new ClusterTaskStatus { State = TaskState.Complete })),
             TestContext.Current.CancellationToken);
         await AttachAsync(harness, Back());
 
-        Assert.Null(harness.State.Get<ApiTask>(first));
-        Assert.Equal(2, harness.State.Count<ApiTask>());
+        Assert.Null(harness.State.Get<ClusterTask>(first));
+        Assert.Equal(2, harness.State.Count<ClusterTask>());
     }
 
     [Fact]
@@ -107,7 +105,7 @@ public sealed class AttachmentTests
             await AttachAsync(harness, Back(), maxAttachments: 1000);
         }
 
-        Assert.Equal(130, harness.State.Count<ApiTask>());
+        Assert.Equal(130, harness.State.Count<ClusterTask>());
     }
 
     [Fact]
@@ -118,7 +116,7 @@ public sealed class AttachmentTests
 
         await DetachAsync(harness, id);
 
-        Assert.Equal(0, harness.State.Count<ApiTask>());
+        Assert.Equal(0, harness.State.Count<ClusterTask>());
     }
 
     [Fact]
@@ -135,7 +133,7 @@ public sealed class AttachmentTests
         Assert.Equal(SwarmErrorCode.InvalidArgument, none.Code);
         Assert.Equal((SwarmErrorCode.PermissionDenied, $"attachment {id} doesn't belong to this node"), (foreign.Code, foreign.Message));
         Assert.Equal((SwarmErrorCode.NotFound, "attachment web.1 not found"), (task.Code, task.Message));
-        Assert.Equal(2, harness.State.Count<ApiTask>());
+        Assert.Equal(2, harness.State.Count<ClusterTask>());
     }
 
     private static async Task<ControlHarness> StartAsync()

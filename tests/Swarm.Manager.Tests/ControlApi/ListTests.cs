@@ -1,9 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using ServiceStatus = Swarm.Api.ListServiceStatusesResponse.Types.ServiceStatus;
-using Version = Swarm.Api.Objects.Version;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
@@ -46,7 +44,7 @@ public sealed class ListTests
     {
         using ControlHarness harness = await ControlHarness.StartAsync();
         Service service = await harness.CreateServiceAsync(Specs.Service("web"));
-        ApiTask task = Task("t1", service, "n1", 1, service.SpecVersion);
+        ClusterTask task = Task("t1", service, "n1", 1, service.SpecVersion);
         task.Spec = service.Spec.Task;
         await harness.PutAsync(task);
         var request = new ListTasksRequest { Filters = new() { UpToDate = true } };
@@ -64,10 +62,10 @@ public sealed class ListTests
         using ControlHarness harness = await ControlHarness.StartAsync();
         Service service = await harness.CreateServiceAsync(Specs.Service("web"));
         await harness.PutAsync(Task("t1", service, "n1", 1, service.SpecVersion));
-        ApiTask older = Task("t2", service, "n2", 2, new Version { Index = service.SpecVersion.Index + 1 });
+        ClusterTask older = Task("t2", service, "n2", 2, new ObjectVersion { Index = service.SpecVersion.Index + 1 });
         older.Spec = service.Spec.Task.WithContainer(service.Spec.Task.Container.WithImage("older:1"));
         await harness.PutAsync(older);
-        ApiTask other = Task("u1", service, "n1", 1, service.SpecVersion);
+        ClusterTask other = Task("u1", service, "n1", 1, service.SpecVersion);
         other.ServiceId = "gone";
         other.DesiredState = TaskState.Shutdown;
         other.Spec = Specs.Process().Task;
@@ -126,10 +124,10 @@ public sealed class ListTests
         global.Global = new GlobalService();
         Service second = await harness.CreateServiceAsync(global);
         await harness.PutAsync(Task("running", service, "n1", 1, service.SpecVersion));
-        ApiTask old = Task("stopping", service, "n1", 1, service.SpecVersion);
+        ClusterTask old = Task("stopping", service, "n1", 1, service.SpecVersion);
         old.DesiredState = TaskState.Shutdown;
         await harness.PutAsync(old);
-        ApiTask starting = Task("starting", second, "n1", 0, second.SpecVersion);
+        ClusterTask starting = Task("starting", second, "n1", 0, second.SpecVersion);
         starting.Status.State = TaskState.Starting;
         await harness.PutAsync(starting);
 
@@ -154,7 +152,7 @@ public sealed class ListTests
         Service job = await harness.CreateServiceAsync(spec);
         foreach ((string node, TaskState state) in ((string, TaskState)[])[("n1", TaskState.Complete), ("n2", TaskState.Running)])
         {
-            ApiTask task = Task("on-" + node, job, node, 0, job.SpecVersion);
+            ClusterTask task = Task("on-" + node, job, node, 0, job.SpecVersion);
             (task.DesiredState, task.Status.State, task.JobIteration) = (TaskState.Complete, state, job.JobStatus?.JobIteration);
             await harness.PutAsync(task);
         }
@@ -194,10 +192,10 @@ public sealed class ListTests
         await harness.Control.RemoveTask(new RemoveTaskRequest { TaskId = "t1" }, harness.Context);
         await harness.Control.RemoveService(new RemoveServiceRequest { ServiceId = service.Id }, harness.Context);
 
-        Assert.Equal(0, harness.State.Count<ApiTask>() + harness.State.Count<Service>());
+        Assert.Equal(0, harness.State.Count<ClusterTask>() + harness.State.Count<Service>());
     }
 
-    private static ApiTask Task(string id, Service service, string node, ulong slot, Version version) => new()
+    private static ClusterTask Task(string id, Service service, string node, ulong slot, ObjectVersion version) => new()
     {
         Id = id,
         ServiceId = service.Id,
@@ -207,7 +205,7 @@ public sealed class ListTests
         SpecVersion = version,
         ServiceAnnotations = new Annotations { Name = "web", Labels = { ["tier"] = "front" } },
         DesiredState = TaskState.Running,
-        Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+        Status = new ClusterTaskStatus { State = TaskState.Running },
     };
 
     private static Node Node(string id, string host, NodeRole role, NodeSpec.Types.Membership membership) => new()

@@ -3,9 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.ControlApi;
-using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
@@ -209,12 +207,12 @@ public sealed class NetworkStoreRuleTests
         Network front = await CreateAsync(harness, Spec("front"));
         Service service = await harness.CreateServiceAsync(OnNetworks("back"));
         await PutNodeAsync(harness);
-        await harness.PutAsync(new ApiTask
+        await harness.PutAsync(new ClusterTask
         {
             Id = "attached",
             NodeId = "n7",
             DesiredState = TaskState.Running,
-            Status = new TaskStatus { State = TaskState.Running, Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" } },
+            Status = new ClusterTaskStatus { State = TaskState.Running, Container = new ContainerStatus { ContainerId = "13f106a1b2c3d4e5f6" } },
             Spec = new TaskSpec
             {
                 Attachment = new NetworkAttachmentSpec(),

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Manager.ControlApi;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
@@ -215,11 +214,11 @@ public sealed class NodeRuleTests
         await PutAsync(harness, "w1", NodeRole.Worker);
         for (int i = 0; i < 8; i++)
         {
-            await harness.PutAsync(new ApiTask
+            await harness.PutAsync(new ClusterTask
             {
                 Id = "t" + i,
                 NodeId = "w1",
-                Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+                Status = new ClusterTaskStatus { State = TaskState.Running },
                 Annotations = new Annotations { Labels = { ["big"] = new string('x', 200 * 1024) } },
             });
         }

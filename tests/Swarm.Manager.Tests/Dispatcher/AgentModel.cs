@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
 using static Swarm.Api.AssignmentChange.Types;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
@@ -13,7 +12,7 @@ internal sealed class AgentModel
 {
     private string _state = "";
 
-    public SortedDictionary<string, ApiTask> Tasks { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, ClusterTask> Tasks { get; } = new(StringComparer.Ordinal);
 
     public SortedDictionary<string, IMessage> Dependencies { get; } = new(StringComparer.Ordinal);
 
@@ -27,7 +26,7 @@ internal sealed class AgentModel
 
             // The node stops the missing tasks.
             Assert.All(
-                Tasks.Values.Where(task => TaskAssignments.IsSentTo(view.Get<ApiTask>(task.Id), task.NodeId)),
+                Tasks.Values.Where(task => TaskAssignments.IsSentTo(view.Get<ClusterTask>(task.Id), task.NodeId)),
                 task => Assert.Contains(task.Id, kept));
             Tasks.Clear();
             Dependencies.Clear();
@@ -51,7 +50,7 @@ internal sealed class AgentModel
         switch (change.Assignment.ItemCase)
         {
             case Assignment.ItemOneofCase.Task when update:
-                ApiTask task = change.Assignment.Task;
+                ClusterTask task = change.Assignment.Task;
                 Tasks[task.Id] = task;
 
                 // A running task already has its dependencies. If the first message does not contain all changes, they can follow later.
@@ -66,7 +65,7 @@ internal sealed class AgentModel
 
                 break;
             case Assignment.ItemOneofCase.Task:
-                Assert.Equal(new ApiTask { Id = change.Assignment.Task.Id }, change.Assignment.Task);
+                Assert.Equal(new ClusterTask { Id = change.Assignment.Task.Id }, change.Assignment.Task);
                 Assert.True(Tasks.Remove(change.Assignment.Task.Id));
                 break;
             case Assignment.ItemOneofCase.Secret:

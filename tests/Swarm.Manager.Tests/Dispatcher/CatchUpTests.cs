@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
@@ -38,7 +38,7 @@ public sealed class CatchUpTests
         h.Assignments.Clear();
         for (int i = 0; i < Changed; i++)
         {
-            h.State.Put(h.State.Get<ApiTask>($"t{i}")!.WithDesiredState(TaskState.Shutdown));
+            h.State.Put(h.State.Get<ClusterTask>($"t{i}")!.WithDesiredState(TaskState.Shutdown));
         }
 
         var reads = new ReadCounter();

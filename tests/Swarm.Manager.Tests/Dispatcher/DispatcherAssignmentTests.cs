@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 using static Swarm.Api.AssignmentChange.Types;
-using ApiTask = Swarm.Api.Objects.Task;
 using MessageType = Swarm.Api.AssignmentsMessage.Types.Type;
 
 namespace Swarm.Manager.Tests.Dispatching;
@@ -36,7 +35,7 @@ public sealed class DispatcherAssignmentTests
     [Fact]
     public void NodeConnectsAgain_WhileItsStateDownIsWritten_GetsChangesOnlyWhenItIsReady()
     {
-        ApiTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Running));
+        ClusterTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Running));
         Open();
         _h.AutoCommit = false;
         _h.Advance(TimeSpan.FromMinutes(1));
@@ -103,7 +102,7 @@ public sealed class DispatcherAssignmentTests
     {
         _h.State.Put(TestObjects.Secret("s1"));
         _h.State.Put(TestObjects.Config("c1"));
-        ApiTask task = TestObjects.Task("t1", "n1");
+        ClusterTask task = TestObjects.Task("t1", "n1");
         var spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "process" } };
         spec.ResourceReferences.Add(new ResourceReference { ResourceId = "s1", ResourceType = ResourceType.Secret });
         spec.ResourceReferences.Add(new ResourceReference { ResourceId = "c1", ResourceType = ResourceType.Config });
@@ -166,7 +165,7 @@ public sealed class DispatcherAssignmentTests
     [Fact]
     public void TaskStatus_Changes_NothingIsSent()
     {
-        ApiTask task = _h.State.Put(TestObjects.Task("t1", "n1"));
+        ClusterTask task = _h.State.Put(TestObjects.Task("t1", "n1"));
         Open();
         foreach (TaskState state in new[] { TaskState.Accepted, TaskState.Running, TaskState.Failed })
         {
@@ -182,7 +181,7 @@ public sealed class DispatcherAssignmentTests
     public void Task_EndsShutsDownAndGoes_IsUpdatedThenRemovedById()
     {
         _h.State.Put(TestObjects.Secret("s1"));
-        ApiTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Running, "s1"));
+        ClusterTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Running, "s1"));
         Open();
         _h.Advance(TimeSpan.FromSeconds(1));
 
@@ -192,14 +191,14 @@ public sealed class DispatcherAssignmentTests
         _h.State.Put(task.WithState(TaskState.Shutdown));
         _h.Commit();
         _h.Advance(TimeSpan.FromSeconds(1));
-        _h.State.Remove<ApiTask>("t1");
+        _h.State.Remove<ClusterTask>("t1");
         _h.Commit();
 
         AssignmentChange stop = Messages[1].Changes[0];
         Assert.Equal((AssignmentAction.Update, TaskState.Remove), (stop.Action, stop.Assignment.Task.DesiredState));
         Assert.Equal((AssignmentAction.Remove, "s1"), (Messages[2].Changes[0].Action, Id(Messages[2].Changes[0])));
         Assert.Equal(
-            new AssignmentChange { Action = AssignmentAction.Remove, Assignment = new Assignment { Task = new ApiTask { Id = "t1" } } },
+            new AssignmentChange { Action = AssignmentAction.Remove, Assignment = new Assignment { Task = new ClusterTask { Id = "t1" } } },
             Assert.Single(Messages[3].Changes));
     }
 
@@ -207,8 +206,8 @@ public sealed class DispatcherAssignmentTests
     public void Secret_OfTwoTasks_GoesWithTheLastOne()
     {
         _h.State.Put(TestObjects.Secret("s1"));
-        ApiTask one = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Running, "s1"));
-        ApiTask two = _h.State.Put(TestObjects.Task("t2", "n1", TaskState.Running, "s1"));
+        ClusterTask one = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Running, "s1"));
+        ClusterTask two = _h.State.Put(TestObjects.Task("t2", "n1", TaskState.Running, "s1"));
         Open();
 
         _h.State.Put(one.WithState(TaskState.Complete));
@@ -243,7 +242,7 @@ public sealed class DispatcherAssignmentTests
         long stream = _h.OpenAssignments("n1", session);
         for (int i = 0; i < 500; i++)
         {
-            ApiTask task = TestObjects.Task("t" + (i % 3), "n1");
+            ClusterTask task = TestObjects.Task("t" + (i % 3), "n1");
             _h.State.Put(task.WithSlot((ulong)i));
             _h.Commit();
             _h.Advance(TimeSpan.FromSeconds(1));
@@ -344,11 +343,11 @@ public sealed class DispatcherAssignmentTests
     private static void ChangeSomething(DispatcherHarness h, SeededRandom random)
     {
         string id = "t" + random.Next(8);
-        ApiTask? task = h.State.Get<ApiTask>(id);
+        ClusterTask? task = h.State.Get<ClusterTask>(id);
         switch (random.Next(7))
         {
             case 0 when task is not null:
-                h.State.Remove<ApiTask>(id);
+                h.State.Remove<ClusterTask>(id);
                 break;
             case 1 when task is not null:
                 h.State.Put(task.WithState((TaskState)Math.Min(832, (int)task.Status.State + 64)));
@@ -370,7 +369,7 @@ public sealed class DispatcherAssignmentTests
                 {
                     TaskState[] states = [TaskState.Pending, TaskState.Assigned, TaskState.Running];
                     string[] secrets = [.. Enumerable.Range(0, random.Next(3)).Select(_ => "s" + random.Next(4))];
-                    ApiTask made = TestObjects.Task(id, "n" + (1 + random.Next(2)), states[random.Next(3)], secrets);
+                    ClusterTask made = TestObjects.Task(id, "n" + (1 + random.Next(2)), states[random.Next(3)], secrets);
                     var config = new ResourceReference { ResourceId = "s" + random.Next(4), ResourceType = ResourceType.Config };
                     h.State.Put(random.Next(2) == 0 ? made : made.WithSpec(made.Spec.WithResourceReferences([config])));
                 }

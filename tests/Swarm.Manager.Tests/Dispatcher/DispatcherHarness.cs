@@ -87,7 +87,7 @@ internal sealed class DispatcherHarness
         return Sessions.Last(sent => sent.Stream == stream).Message.SessionId;
     }
 
-    public SwarmException? Report(long request, string node, string session, params (string Task, Api.Objects.TaskStatus Status)[] statuses)
+    public SwarmException? Report(long request, string node, string session, params (string Task, ClusterTaskStatus Status)[] statuses)
     {
         Core.OnStatuses(
             request,

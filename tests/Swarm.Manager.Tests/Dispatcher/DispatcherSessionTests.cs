@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using static Swarm.Api.NodeStatus.Types;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
@@ -441,13 +440,13 @@ public sealed class DispatcherSessionTests
         _h.Lead();
 
         _h.Advance(TimeSpan.FromHours(3.9));
-        Assert.Equal(TaskState.Running, _h.State.Get<ApiTask>("running")!.Status.State);
+        Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("running")!.Status.State);
         _h.Advance(TimeSpan.FromHours(0.2));
 
-        Assert.Equal(TaskState.Orphaned, _h.State.Get<ApiTask>("running")!.Status.State);
-        Assert.Equal("manager", _h.State.Get<ApiTask>("running")!.Status.AppliedBy);
-        Assert.Equal(TaskState.Failed, _h.State.Get<ApiTask>("failed")!.Status.State);
-        Assert.Equal(TaskState.Running, _h.State.Get<ApiTask>("elsewhere")!.Status.State);
+        Assert.Equal(TaskState.Orphaned, _h.State.Get<ClusterTask>("running")!.Status.State);
+        Assert.Equal("manager", _h.State.Get<ClusterTask>("running")!.Status.AppliedBy);
+        Assert.Equal(TaskState.Failed, _h.State.Get<ClusterTask>("failed")!.Status.State);
+        Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("elsewhere")!.Status.State);
     }
 
     [Fact]
@@ -461,6 +460,6 @@ public sealed class DispatcherSessionTests
 
         _h.Advance(TimeSpan.FromHours(2));
 
-        Assert.Equal(TaskState.Running, _h.State.Get<ApiTask>("running")!.Status.State);
+        Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("running")!.Status.State);
     }
 }

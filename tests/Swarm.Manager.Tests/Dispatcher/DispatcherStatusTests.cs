@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
@@ -35,13 +35,13 @@ public sealed class DispatcherStatusTests
 
         Assert.Null(_h.Report(1, "n1", _h.Register("n1"), ("t", Status(reported))));
 
-        Assert.Equal(expected, _h.State.Get<ApiTask>("t")!.Status.State);
+        Assert.Equal(expected, _h.State.Get<ClusterTask>("t")!.Status.State);
     }
 
     [Fact]
     public void Report_Stored_CarriesItsStampPortsAndMessage()
     {
-        var status = new Api.Objects.TaskStatus
+        var status = new ClusterTaskStatus
         {
             State = TaskState.Running,
             Message = "started",
@@ -50,7 +50,7 @@ public sealed class DispatcherStatusTests
 
         _h.Report(1, "n1", _h.Register("n1"), ("t1", status));
 
-        Api.Objects.TaskStatus stored = _h.State.Get<ApiTask>("t1")!.Status;
+        ClusterTaskStatus stored = _h.State.Get<ClusterTask>("t1")!.Status;
         Assert.Equal(("started", 8123u, "manager"), (stored.Message, stored.PortStatus.Ports[0].PublishedPort, stored.AppliedBy));
         Assert.Equal(_h.Now, stored.AppliedAt.ToDateTimeOffset());
     }
@@ -58,11 +58,11 @@ public sealed class DispatcherStatusTests
     [Fact]
     public void Report_WithATimeThatIsNone_IsStoredWithTheTimeNow()
     {
-        var status = new Api.Objects.TaskStatus { State = TaskState.Running, Timestamp = new() { Seconds = long.MaxValue, Nanos = -1 } };
+        var status = new ClusterTaskStatus { State = TaskState.Running, Timestamp = new() { Seconds = long.MaxValue, Nanos = -1 } };
 
         Assert.Null(_h.Report(1, "n1", _h.Register("n1"), ("t1", status)));
 
-        Assert.Equal(_h.Now, _h.State.Get<ApiTask>("t1")!.Status.Timestamp.ToDateTimeOffset());
+        Assert.Equal(_h.Now, _h.State.Get<ClusterTask>("t1")!.Status.Timestamp.ToDateTimeOffset());
     }
 
     [Fact]
@@ -70,11 +70,11 @@ public sealed class DispatcherStatusTests
     {
         string session = _h.Register("n1");
         _h.Report(1, "n1", session, ("t1", Status(TaskState.Running)));
-        ulong version = _h.State.Get<ApiTask>("t1")!.Meta.Version.Index;
+        ulong version = _h.State.Get<ClusterTask>("t1")!.Meta.Version.Index;
 
         Assert.Null(_h.Report(2, "n1", session, ("t1", Status(TaskState.Running))));
 
-        Assert.Equal(version, _h.State.Get<ApiTask>("t1")!.Meta.Version.Index);
+        Assert.Equal(version, _h.State.Get<ClusterTask>("t1")!.Meta.Version.Index);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class DispatcherStatusTests
             1, "n1", _h.Register("n1"), ("t1", Status(TaskState.Running)), ("foreign", Status(TaskState.Failed)));
 
         Assert.Equal(SwarmErrorCode.PermissionDenied, e!.Code);
-        Assert.Equal(TaskState.Assigned, _h.State.Get<ApiTask>("t1")!.Status.State);
+        Assert.Equal(TaskState.Assigned, _h.State.Get<ClusterTask>("t1")!.Status.State);
     }
 
     [Fact]
@@ -106,7 +106,7 @@ public sealed class DispatcherStatusTests
     [Fact]
     public void Report_WithHugeStatus_IsRejected()
     {
-        var status = new Api.Objects.TaskStatus { State = TaskState.Failed, Err = new string('x', 70_000) };
+        var status = new ClusterTaskStatus { State = TaskState.Failed, Err = new string('x', 70_000) };
 
         Assert.Equal(SwarmErrorCode.InvalidArgument, _h.Report(1, "n1", _h.Register("n1"), ("t1", status))!.Code);
     }
@@ -169,7 +169,7 @@ public sealed class DispatcherStatusTests
         _h.CommitPost();
 
         Assert.Null(Assert.Contains(1L, _h.Responses));
-        Assert.Equal(25, _h.State.View.All<ApiTask>().Count(task => task.Status.State == TaskState.Running));
+        Assert.Equal(25, _h.State.View.All<ClusterTask>().Count(task => task.Status.State == TaskState.Running));
     }
 
     [Fact]
@@ -201,5 +201,5 @@ public sealed class DispatcherStatusTests
         Assert.Equal([SwarmErrorCode.NotLeader, SwarmErrorCode.NotLeader], _h.Responses.Values.Select(error => error!.Code));
     }
 
-    private static Api.Objects.TaskStatus Status(TaskState state) => new() { State = state };
+    private static ClusterTaskStatus Status(TaskState state) => new() { State = state };
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Dispatching;
 
@@ -83,7 +82,7 @@ public sealed class DriverSecretTests
 
         _h.Provide(_h.SecretRequests[0], "", "the vault is locked");
 
-        Api.Objects.TaskStatus status = _h.State.Get<ApiTask>("t1")!.Status;
+        ClusterTaskStatus status = _h.State.Get<ClusterTask>("t1")!.Status;
         Assert.Equal((TaskState.Rejected, "secret s1 from driver vault: the vault is locked"), (status.State, status.Err));
     }
 
@@ -97,7 +96,7 @@ public sealed class DriverSecretTests
 
         _h.Provide(_h.SecretRequests[0], "");
 
-        Assert.Contains("returned 0 bytes", _h.State.Get<ApiTask>("t1")!.Status.Err, StringComparison.Ordinal);
+        Assert.Contains("returned 0 bytes", _h.State.Get<ClusterTask>("t1")!.Status.Err, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -108,7 +107,7 @@ public sealed class DriverSecretTests
         Assert.Equal("t1", Assert.Single(Changes()).Assignment.Task.Id);
 
         _h.Provide(_h.SecretRequests[0], "", "the vault is locked");
-        Assert.Equal(TaskState.Running, _h.State.Get<ApiTask>("t1")!.Status.State);
+        Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("t1")!.Status.State);
         _h.Advance(new DispatcherOptions().SecretRetryDelay);
         _h.Provide(_h.SecretRequests[1], "password");
         _h.Advance(TimeSpan.FromSeconds(1));
@@ -124,12 +123,12 @@ public sealed class DriverSecretTests
         Assert.Equal(["t1 Assigned"], Sent());
 
         _h.Provide(_h.SecretRequests[0], "", "the vault is locked");
-        Assert.Equal(TaskState.Assigned, _h.State.Get<ApiTask>("t1")!.Status.State);
-        _h.Report(1, "n1", session, ("t1", new Api.Objects.TaskStatus { State = TaskState.Running }));
+        Assert.Equal(TaskState.Assigned, _h.State.Get<ClusterTask>("t1")!.Status.State);
+        _h.Report(1, "n1", session, ("t1", new ClusterTaskStatus { State = TaskState.Running }));
         _h.Advance(new DispatcherOptions().SecretRetryDelay);
         _h.Provide(_h.SecretRequests[1], "", "the vault is locked");
 
-        Assert.Equal(TaskState.Running, _h.State.Get<ApiTask>("t1")!.Status.State);
+        Assert.Equal(TaskState.Running, _h.State.Get<ClusterTask>("t1")!.Status.State);
         Assert.Equal(["t1 Assigned", "t1 Running"], Sent());
     }
 
@@ -138,7 +137,7 @@ public sealed class DriverSecretTests
     {
         _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Assigned, "s1"));
         string session = Open();
-        _h.Report(1, "n1", session, ("t1", new Api.Objects.TaskStatus { State = TaskState.Accepted }));
+        _h.Report(1, "n1", session, ("t1", new ClusterTaskStatus { State = TaskState.Accepted }));
         _h.Advance(TimeSpan.FromSeconds(1));
         Assert.Equal(["t1 Assigned"], Sent());
 
@@ -158,14 +157,14 @@ public sealed class DriverSecretTests
         _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Assigned, "s1"));
         string session = Open();
         _h.Provide(_h.SecretRequests[0], "", "the vault is locked");
-        _h.Report(1, "n1", session, ("t1", new Api.Objects.TaskStatus { State = reported }));
-        Assert.Equal(reported, _h.State.Get<ApiTask>("t1")!.Status.State);
+        _h.Report(1, "n1", session, ("t1", new ClusterTaskStatus { State = reported }));
+        Assert.Equal(reported, _h.State.Get<ClusterTask>("t1")!.Status.State);
 
         _h.Advance(new DispatcherOptions().SecretRetryDelay);
         _h.Provide(_h.SecretRequests[1], "", "the vault is locked");
         _h.Advance(TimeSpan.FromSeconds(1));
 
-        Assert.Equal(TaskState.Rejected, _h.State.Get<ApiTask>("t1")!.Status.State);
+        Assert.Equal(TaskState.Rejected, _h.State.Get<ClusterTask>("t1")!.Status.State);
         Assert.Equal(["t1 Assigned"], Sent());
     }
 
@@ -173,7 +172,7 @@ public sealed class DriverSecretTests
     public void Task_ThatMustStopBeforeTheDriverResponds_IsSentToItsNode()
     {
         Open();
-        ApiTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Assigned, "s1"));
+        ClusterTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Assigned, "s1"));
         _h.Commit();
         _h.Advance(TimeSpan.FromSeconds(1));
 
@@ -187,7 +186,7 @@ public sealed class DriverSecretTests
     [Fact]
     public void Task_Ends_ItsDataIsRemovedFromTheNode()
     {
-        ApiTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Assigned, "s1"));
+        ClusterTask task = _h.State.Put(TestObjects.Task("t1", "n1", TaskState.Assigned, "s1"));
         Open();
         _h.Provide(_h.SecretRequests[0], "password");
         _h.Advance(TimeSpan.FromSeconds(1));

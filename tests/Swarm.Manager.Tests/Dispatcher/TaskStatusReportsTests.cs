@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Update = Swarm.Api.UpdateTaskStatusRequest.Types.TaskStatusUpdate;
 
@@ -94,7 +95,7 @@ public sealed class TaskStatusReportsTests
     private void Add(long request, params string[] tasks) => _reports.Add(
         request,
         "n1",
-        [.. tasks.Select(task => new Update { TaskId = task, Status = new Api.Objects.TaskStatus { State = TaskState.Running } })],
+        [.. tasks.Select(task => new Update { TaskId = task, Status = new ClusterTaskStatus { State = TaskState.Running } })],
         _state.View,
         _state.Now);
 

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
@@ -38,7 +37,7 @@ public sealed class ChurnTests
         Assert.Equal(0, world.Manager.Writer.Counters.Errors);
         Assert.Equal(0, world.Manager.Writer.Counters.EntriesRejected);
         Assert.All(
-            world.State.All<ApiTask>(),
+            world.State.All<ClusterTask>(),
             t => Assert.True(t.NodeId.Length == 0 || t.ObservedState().IsTerminal() || world.State.Get<Node>(t.NodeId) is not null));
     }
 
@@ -93,7 +92,7 @@ public sealed class ChurnTests
 
     private static bool IsWhole(ManagerWorld world, string serviceId)
     {
-        List<ApiTask> running = [.. world.Running(serviceId).Where(static t => t.DesiredState == TaskState.Running)];
+        List<ClusterTask> running = [.. world.Running(serviceId).Where(static t => t.DesiredState == TaskState.Running)];
         return (ulong)running.Count == world.State.Get<Service>(serviceId)!.Spec.Replicated.Replicas
             && running.Select(static t => t.Slot).Distinct().Count() == running.Count
             && running.TrueForAll(t => world.State.Get<Node>(t.NodeId)?.Status.State == NodeStatus.Types.State.Ready);

@@ -9,7 +9,6 @@ using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Security;
 using Swarm.Simulation;
-using ApiTask = Swarm.Api.Objects.Task;
 using Update = Swarm.Api.UpdateTaskStatusRequest.Types.TaskStatusUpdate;
 
 namespace Swarm.Manager.Tests.EndToEnd;
@@ -31,7 +30,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
     public NodeCredentials Credentials => _credentials.Current!;
 
-    public SortedDictionary<string, ApiTask> Tasks { get; } = new(StringComparer.Ordinal);
+    public SortedDictionary<string, ClusterTask> Tasks { get; } = new(StringComparer.Ordinal);
 
     public List<string> Dependencies { get; } = [];
 
@@ -193,7 +192,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         {
             if (update)
             {
-                Tasks[task.Id] = Tasks.TryGetValue(task.Id, out ApiTask? known) ? task.WithStatus(known.Status) : task;
+                Tasks[task.Id] = Tasks.TryGetValue(task.Id, out ClusterTask? known) ? task.WithStatus(known.Status) : task;
             }
             else
             {
@@ -212,7 +211,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
     private async Task ReportAsync(Dispatcher.DispatcherClient dispatcher, string session, CancellationToken cancellationToken)
     {
-        foreach (ApiTask task in Tasks.Values.ToList())
+        foreach (ClusterTask task in Tasks.Values.ToList())
         {
             bool run = task.DesiredState == TaskState.Running;
             TaskState[] states = task.Status.State >= TaskState.Complete ? []
@@ -220,7 +219,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
                 : task.DesiredState > TaskState.Running ? [TaskState.Shutdown] : [TaskState.Accepted, TaskState.Ready];
             foreach (TaskState state in states.Where(state => state > task.Status.State))
             {
-                var status = new Api.Objects.TaskStatus
+                var status = new ClusterTaskStatus
                 {
                     State = state,
                     Message = state.ToString(),
@@ -248,7 +247,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
 
             using AsyncClientStreamingCall<PublishLogsMessage, PublishLogsResponse> publishing =
                 broker.PublishLogs(cancellationToken: cancellationToken);
-            foreach (ApiTask task in Tasks.Values.Where(task => subscription.Selector.ServiceIds.Contains(task.ServiceId)))
+            foreach (ClusterTask task in Tasks.Values.Where(task => subscription.Selector.ServiceIds.Contains(task.ServiceId)))
             {
                 var line = new LogMessage
                 {

@@ -6,7 +6,6 @@ using Swarm.Rpc;
 using Swarm.Security;
 using Swarm.Simulation;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
@@ -106,7 +105,7 @@ internal sealed class ManagerWorld
     private string Describe() => string.Join(
         "; ",
         State.All<Node>().Select(node => $"{node.Id} {node.Status}").Concat(
-            State.All<ApiTask>().Select(task => $"task on '{task.NodeId}' has desired state {task.DesiredState}: {task.Status}")).Concat(
+            State.All<ClusterTask>().Select(task => $"task on '{task.NodeId}' has desired state {task.DesiredState}: {task.Status}")).Concat(
             _fakes.Select(fake => $"{fake.Hostname} has {fake.Tasks.Count} tasks, last error {fake.LastError}")).Concat(_log.Lines));
 
     public Service CreateService(string name, ulong replicas, Action<ContainerSpec>? change = null)
@@ -125,6 +124,6 @@ internal sealed class ManagerWorld
         return Ask(async () => await Control.CreateServiceAsync(request)).Service;
     }
 
-    public List<ApiTask> Running(string serviceId) =>
+    public List<ClusterTask> Running(string serviceId) =>
         [.. State.TasksByService(serviceId).Where(task => task.ObservedState() == TaskState.Running)];
 }

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Security;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.EndToEnd;
 
@@ -60,7 +59,7 @@ public sealed class RealClockTests
             cancellationToken: cancellationToken)));
 
         using FeedReader feed = manager.Writer.Feed.Subscribe();
-        while (manager.Writer.Committed.All<ApiTask>().Count(task => task.ObservedState() == TaskState.Running) < 80)
+        while (manager.Writer.Committed.All<ClusterTask>().Count(task => task.ObservedState() == TaskState.Running) < 80)
         {
             Assert.True(await feed.WaitAsync(cancellationToken));
             while (feed.TryRead(out _))

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Brokering;
 
@@ -55,7 +54,7 @@ public sealed partial class LogBrokerCoreTests
     [Fact]
     public void Follow_NewServiceWithoutTasksYet_WaitsForThem()
     {
-        _state.Remove<ApiTask>("t1");
+        _state.Remove<ClusterTask>("t1");
         Commit();
 
         Subscribe(follow: true);
@@ -69,7 +68,7 @@ public sealed partial class LogBrokerCoreTests
         Listen(Listener, "n1");
         Subscribe(follow: true);
         _state.Remove<Service>("service");
-        _state.Remove<ApiTask>("t1");
+        _state.Remove<ClusterTask>("t1");
         Commit();
 
         Publish("n1", close: true);
@@ -107,7 +106,7 @@ public sealed partial class LogBrokerCoreTests
     // The orchestrator sets the desired state SHUTDOWN after it has decided that no other task follows.
     private void EndTask(string id)
     {
-        ApiTask task = TestObjects.Task(id, "n1", TaskState.Complete).WithDesiredState(TaskState.Shutdown);
+        ClusterTask task = TestObjects.Task(id, "n1", TaskState.Complete).WithDesiredState(TaskState.Shutdown);
         _state.Put(task.WithSpec(task.Spec.WithRestart(
             new RestartPolicy { Condition = RestartPolicy.Types.RestartCondition.None })));
         Commit();

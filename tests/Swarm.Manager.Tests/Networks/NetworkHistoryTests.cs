@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Networking;
 
@@ -120,7 +119,7 @@ public sealed class NetworkHistoryTests
         IEnumerable<string> hosts = view.All<Node>().Where(n => IsShared(n.Attachments)).Select(static n => n.Id);
         IEnumerable<string> services = view.All<Service>()
             .Where(s => s.Endpoint.VirtualIps.Any(v => own.Contains(v.NetworkId))).Select(static s => s.Id);
-        IEnumerable<string> tasks = view.All<ApiTask>()
+        IEnumerable<string> tasks = view.All<ClusterTask>()
             .Where(t => t.ObservedState() is >= TaskState.Assigned and <= TaskState.Running)
             .Where(t => IsShared(t.Networks) && view.Get<Node>(t.NodeId) is not null)
             .Select(static t => t.Id);
@@ -148,7 +147,7 @@ public sealed class NetworkHistoryTests
 
     private static IEnumerable<IStoreObject> Stored(StoreView view) =>
         Enumerable.Empty<IStoreObject>()
-            .Concat(view.All<Network>()).Concat(view.All<Node>()).Concat(view.All<Service>()).Concat(view.All<ApiTask>());
+            .Concat(view.All<Network>()).Concat(view.All<Node>()).Concat(view.All<Service>()).Concat(view.All<ClusterTask>());
 
     private static void Put(TestState state, IStoreObject stored)
     {
@@ -157,7 +156,7 @@ public sealed class NetworkHistoryTests
             case Network network: state.Put(network); break;
             case Node node: state.Put(node); break;
             case Service service: state.Put(service); break;
-            case ApiTask task: state.Put(task); break;
+            case ClusterTask task: state.Put(task); break;
         }
     }
 
@@ -198,9 +197,9 @@ public sealed class NetworkHistoryTests
                 state.Remove<Service>(service);
                 break;
             case 7:
-                state.Remove<ApiTask>(task);
+                state.Remove<ClusterTask>(task);
                 break;
-            case 8 or 9 when state.Get<ApiTask>(task) is { } known:
+            case 8 or 9 when state.Get<ClusterTask>(task) is { } known:
                 state.Put(random.Next(2) == 0
                     ? known.WithDesiredState(TaskState.Shutdown)
                     : known.WithState((TaskState)Math.Min((int)TaskState.Failed, (int)known.Status.State + 64)));

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
@@ -58,7 +57,7 @@ public sealed class NetworkItemsTests
     [Fact]
     public void Task_OfAService_HasItsNameAndNoAliases()
     {
-        ApiTask task = Running();
+        ClusterTask task = Running();
         task.Networks[0].Aliases.Add("db");
         task.Spec.Container.Hostname = "{{.Node.Hostname}}-{{.Task.Slot}}";
         Node node = NetworkSamples.Node("n1").WithDescription(new NodeDescription { Hostname = "machine" });
@@ -136,9 +135,9 @@ public sealed class NetworkItemsTests
         Assert.NotNull(Item(Running(), engine));
     }
 
-    private static ApiTask Running() => NetworkSamples.Task("t1", "n1", TaskState.Running, "a");
+    private static ClusterTask Running() => NetworkSamples.Task("t1", "n1", TaskState.Running, "a");
 
-    private static NetworkTask? Item(ApiTask task, Node node) => Read(NetworkItems.Create(task, node))?.Task;
+    private static NetworkTask? Item(ClusterTask task, Node node) => Read(NetworkItems.Create(task, node))?.Task;
 
     private static NetworkChange? Read(NetworkItem? item) =>
         item is null ? null : NetworkChange.Parser.ParseFrom(item.Encode(Networks));

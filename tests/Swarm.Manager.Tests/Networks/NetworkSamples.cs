@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Networking;
 
@@ -23,7 +22,7 @@ internal static class NetworkSamples
         return node;
     }
 
-    public static ApiTask Task(string id, string nodeId, TaskState state, params string[] networks) =>
+    public static ClusterTask Task(string id, string nodeId, TaskState state, params string[] networks) =>
         TestObjects.Task(id, nodeId, state).WithNetworks(networks.Select(network => Attachment(network, id)));
 
     public static Service Service(string id, params string[] networks)

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using ItemKind = Swarm.Api.Ext.NetworkChange.ItemOneofCase;
 
 namespace Swarm.Manager.Tests.Networking;
@@ -83,9 +82,9 @@ public sealed class NetworksCoreTests
     [Fact]
     public void Change_ThatNoNodeNeeds_IsNotSent()
     {
-        ApiTask task = _h.State.Put(NetworkSamples.Task("t1", "n2", TaskState.Running, "a"));
+        ClusterTask task = _h.State.Put(NetworkSamples.Task("t1", "n2", TaskState.Running, "a"));
         Connect("n1", "n2", "n3");
-        _h.State.Put(task.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Running, Message = "started" }));
+        _h.State.Put(task.WithStatus(new ClusterTaskStatus { State = TaskState.Running, Message = "started" }));
         _h.Commit();
         _h.Advance(TimeSpan.FromSeconds(1));
 
@@ -112,14 +111,14 @@ public sealed class NetworksCoreTests
     {
         Connect("n1");
         _h.AutoApply = false;
-        ApiTask task = _h.State.Put(NetworkSamples.Task("t1", "n2", TaskState.Assigned, "a"));
+        ClusterTask task = _h.State.Put(NetworkSamples.Task("t1", "n2", TaskState.Assigned, "a"));
         _h.Commit();
         for (int i = 0; i < 100; i++)
         {
             task = _h.State.Put(task.WithState(i % 2 == 0 ? TaskState.Running : TaskState.Starting));
             _h.State.Put(NetworkSamples.Task("short", "n2", TaskState.Running, "a"));
             _h.Commit();
-            _h.State.Remove<ApiTask>("short");
+            _h.State.Remove<ClusterTask>("short");
             _h.Commit();
             _h.Advance(TimeSpan.FromSeconds(1));
         }

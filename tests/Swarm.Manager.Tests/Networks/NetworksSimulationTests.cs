@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.Consensus;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager.Tests.Networking;
@@ -22,7 +22,7 @@ public sealed class NetworksSimulationTests
         {
             string id = $"t{i}";
             written.Add(id, world.Group.Loop.Now);
-            ApiTask task = NetworksWorld.Task(id, random.Next(nodes));
+            ClusterTask task = NetworksWorld.Task(id, random.Next(nodes));
             world.Start(transaction => transaction.Create(task));
             world.Group.Loop.RunFor(random.NextTimeSpan(TimeSpan.Zero, TimeSpan.FromMilliseconds(40)));
         }
@@ -42,7 +42,7 @@ public sealed class NetworksSimulationTests
         world.Agents[7].ApplyTime = TimeSpan.FromSeconds(2);
         world.Write(static transaction => transaction.Create(NetworksWorld.Task("t1", 0)));
         world.Group.Until(() => world.Agents.All(static a => StateOf(a) == State.Ready));
-        world.Write(static transaction => transaction.Update(transaction.Get<ApiTask>("t1")!.WithDesiredState(TaskState.Shutdown)));
+        world.Write(static transaction => transaction.Update(transaction.Get<ClusterTask>("t1")!.WithDesiredState(TaskState.Shutdown)));
         world.Group.Until(() => StateOf(world.Agents[0]) == State.Drained);
 
         Assert.All(world.Agents.Skip(1), static a => Assert.Equal(State.Draining, StateOf(a)));

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using Grpc.Core;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.Consensus;
 using Swarm.Simulation;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Networking;
 
@@ -55,7 +55,7 @@ internal sealed class NetworksWorld
     }
 
     /// <summary>Creates a running task on a node.</summary>
-    public static ApiTask Task(string id, int node) => NetworkSamples.Task(id, IdOf(node), TaskState.Running, Network);
+    public static ClusterTask Task(string id, int node) => NetworkSamples.Task(id, IdOf(node), TaskState.Running, Network);
 
     private static string IdOf(int node) => $"node{100 + node}";
 

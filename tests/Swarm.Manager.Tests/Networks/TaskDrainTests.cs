@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Manager.Tests.Networking;
@@ -103,7 +102,7 @@ public sealed class TaskDrainTests
         Connect("n1", "n2", "n3");
         StopTask();
         Apply("n1", "n2");
-        _h.State.Put(_h.State.Get<ApiTask>("t1")!.WithState(TaskState.Shutdown));
+        _h.State.Put(_h.State.Get<ClusterTask>("t1")!.WithState(TaskState.Shutdown));
         _h.Commit();
         Apply("n3", "n3", "n1");
 
@@ -162,7 +161,7 @@ public sealed class TaskDrainTests
 
     private void StopTask()
     {
-        _h.State.Put(_h.State.Get<ApiTask>("t1")!.WithDesiredState(TaskState.Shutdown));
+        _h.State.Put(_h.State.Get<ClusterTask>("t1")!.WithDesiredState(TaskState.Shutdown));
         _h.Commit();
     }
 

@@ -7,7 +7,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.EndToEnd;
 using Swarm.Rpc;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Requests;
 
@@ -15,7 +14,7 @@ public sealed class ExecServiceTests
 {
     private readonly ManagerWorld _world = new();
     private readonly FakeNode _node;
-    private readonly ApiTask _task;
+    private readonly ClusterTask _task;
 
     public ExecServiceTests()
     {

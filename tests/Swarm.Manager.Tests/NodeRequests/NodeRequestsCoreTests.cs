@@ -171,7 +171,7 @@ public sealed class NodeRequestsCoreTests
     [Fact]
     public void ReadUsage_AllNodesReport_SendsTheFirstReportImmediately()
     {
-        _state.Remove<Api.Objects.Task>("t3");
+        _state.Remove<ClusterTask>("t3");
         Commit();
         Read(Reader);
         Report("n1", "t1", 5);
@@ -204,8 +204,8 @@ public sealed class NodeRequestsCoreTests
     {
         Read(Reader);
         Report("n1", "t1", 5);
-        _state.Remove<Api.Objects.Task>("t2");
-        _state.Remove<Api.Objects.Task>("t3");
+        _state.Remove<ClusterTask>("t2");
+        _state.Remove<ClusterTask>("t3");
         _state.Put(TestObjects.Node("n4", State.Ready));
         _state.Put(TestObjects.Task("t4", "n4", TaskState.Running));
         Commit();

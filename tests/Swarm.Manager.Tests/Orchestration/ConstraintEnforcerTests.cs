@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
@@ -137,7 +136,7 @@ public sealed class ConstraintEnforcerTests : IAsyncDisposable
     // The node cannot continue with the task of the service, and reports this.
     private string Wait(string id, string node)
     {
-        ApiTask task = _world.MustRunIn(id, 1);
+        ClusterTask task = _world.MustRunIn(id, 1);
         Assert.Equal((node, TaskState.Assigned), (task.NodeId, task.ObservedState()));
         _world.Do(tx => tx.Update(task.WithStatus(task.Status.WithErr("waiting: disk is full"))));
         Assert.Equal(task.Id, _world.MustRunIn(id, 1).Id); // The scheduler would choose the same node again.

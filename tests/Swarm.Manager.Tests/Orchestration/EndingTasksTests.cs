@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -99,7 +99,7 @@ public sealed class EndingTasksTests : IAsyncDisposable
         world.SetAvailability("a1", NodeSpec.Types.Availability.Drain);
         world.Advance(5);
 
-        List<ApiTask> running = world.Running(Web);
+        List<ClusterTask> running = world.Running(Web);
         Assert.Equal(["a2", "b1", "a2", "b1"], running.Select(static t => t.NodeId));
     }
 

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Orchestration.Tests;
@@ -50,7 +49,7 @@ public sealed class GlobalJobTests : IAsyncDisposable
         _world.SetAvailability("n1", Availability.Active);
         _world.SetAvailability("n2", Availability.Active);
         _world.Advance(10);
-        ApiTask again = Assert.Single(_world.Tasks(id), static t => t.IsActive());
+        ClusterTask again = Assert.Single(_world.Tasks(id), static t => t.IsActive());
         Assert.Equal(("n1", TaskState.Running), (again.NodeId, again.ObservedState()));
         Assert.Equal(["n2"], Completed(id));
     }
@@ -75,12 +74,12 @@ public sealed class GlobalJobTests : IAsyncDisposable
         Command = static world => world.CreateService(TestSpecs.GlobalJob("scan")),
     }.RunAsync(static (world, where) =>
     {
-        List<ApiTask> tasks = world.Tasks("svc-scan");
+        List<ClusterTask> tasks = world.Tasks("svc-scan");
         Assert.True(tasks.Count == 4, $"{where}: {tasks.Count} tasks for 4 nodes");
         Assert.True(tasks.All(static t => t.ObservedState() == TaskState.Complete), $"{where}: a task has not completed");
     });
 
-    private ApiTask On(string id, string node) => Assert.Single(_world.Tasks(id), t => t.NodeId == node);
+    private ClusterTask On(string id, string node) => Assert.Single(_world.Tasks(id), t => t.NodeId == node);
 
     private IEnumerable<string> Completed(string id) =>
         _world.Tasks(id).Where(static t => t.ObservedState() == TaskState.Complete).Select(static t => t.NodeId);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
@@ -25,7 +25,7 @@ public sealed class GlobalOrchestratorTests : IAsyncDisposable
         _world.AddNode("down", static n => n.Status.State = NodeState.Down);
         _world.AddNode("unknown", static n => n.Status.State = NodeState.Unknown);
         string id = _world.CreateService(TestSpecs.Global("agent"));
-        List<ApiTask> tasks = _world.Tasks(id);
+        List<ClusterTask> tasks = _world.Tasks(id);
         Assert.Equal(["n1", "n2", "n3"], tasks.Select(static t => t.NodeId));
         Assert.All(
             tasks,

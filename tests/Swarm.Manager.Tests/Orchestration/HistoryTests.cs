@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
@@ -102,7 +101,7 @@ public sealed class HistoryTests
 
         // Each input can move all tasks, with ten writes for each task.
         Assert.True(world.Writes < 200 + (inputs * 20 * 10), $"seed {seed}: {world.Writes} writes for {inputs} inputs");
-        return string.Join('\n', world.View.All<ApiTask>().Select(static t => t.ToString()));
+        return string.Join('\n', world.View.All<ClusterTask>().Select(static t => t.ToString()));
     }
 
     private static int Step(World world, SeededRandom random, int step, bool mayLoseLeadership)
@@ -128,7 +127,7 @@ public sealed class HistoryTests
                 world.SetAvailability(node, (Availability)random.Next(3));
                 return 1;
             case 5:
-                List<ApiTask> running = [.. world.Running(Web), .. world.Running(Agent), .. world.Running(Once)];
+                List<ClusterTask> running = [.. world.Running(Web), .. world.Running(Agent), .. world.Running(Once)];
                 if (running.Count > 0)
                 {
                     world.Report(running[random.Next(running.Count)].Id, random.Next(2) == 0 ? TaskState.Failed : TaskState.Complete);
@@ -156,7 +155,7 @@ public sealed class HistoryTests
 
     private static void AssertSlots(World world, int max, bool checkCounts, string where)
     {
-        foreach (IGrouping<ulong, ApiTask> slot in world.MustRun(Web).GroupBy(static t => t.Slot))
+        foreach (IGrouping<ulong, ClusterTask> slot in world.MustRun(Web).GroupBy(static t => t.Slot))
         {
             // With stop-first, a new task gets ready while the old task runs.
             Assert.True(slot.Count() <= 2, $"{where}: slot {slot.Key} has {slot.Count()} tasks that must run or get ready");
@@ -186,7 +185,7 @@ public sealed class HistoryTests
         Assert.Subset(kept.Select(static n => n.Id).ToHashSet(), nodes.ToHashSet());
         Assert.InRange(world.Running(Once).Count, 0, (int)world.Service(Once).Spec.Replicated.Replicas);
         Assert.All(
-            world.View.All<ApiTask>().GroupBy(static t => (t.ServiceId, t.Slot, t.Slot == 0 ? t.NodeId : "")),
+            world.View.All<ClusterTask>().GroupBy(static t => (t.ServiceId, t.Slot, t.Slot == 0 ? t.NodeId : "")),
             static g => Assert.InRange(g.Count(), 1, 5));
         foreach (string id in new[] { Web, Agent })
         {

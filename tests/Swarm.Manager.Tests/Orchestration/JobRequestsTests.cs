@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.Ext.RequestedRun.Types.State;
 
 namespace Swarm.Orchestration.Tests;
@@ -113,7 +112,7 @@ public sealed class JobRequestsTests : IAsyncDisposable
     {
         Create();
         Add("a");
-        ApiTask first = Active(_world);
+        ClusterTask first = Active(_world);
         await using World next = World.Continue(_world.View, _world.Time.GetUtcNow().AddHours(-1));
         next.Report(first.Id, TaskState.Failed);
 
@@ -129,7 +128,7 @@ public sealed class JobRequestsTests : IAsyncDisposable
         _world.UpdateService(Id, static s => s.WithTask(s.Task.WithPlacement(null)));
         _world.RunAgents();
 
-        ApiTask task = Assert.Single(_world.Tasks(Id));
+        ClusterTask task = Assert.Single(_world.Tasks(Id));
         Assert.Equal((TaskState.Running, "for a"), (task.ObservedState(), task.Annotations.Labels[JobRuns.ArgumentLabel]));
     }
 
@@ -148,9 +147,9 @@ public sealed class JobRequestsTests : IAsyncDisposable
 
     private static StartJobRequest Request(string id) => new() { Job = "report", Id = id, Argument = $"for {id}" };
 
-    private static long Number(ApiTask task) => long.Parse(task.Annotations.Labels[JobRuns.NumberLabel], CultureInfo.InvariantCulture);
+    private static long Number(ClusterTask task) => long.Parse(task.Annotations.Labels[JobRuns.NumberLabel], CultureInfo.InvariantCulture);
 
-    private static ApiTask Active(World world) =>
+    private static ClusterTask Active(World world) =>
         Assert.Single(world.Tasks(Id), static t => t.DesiredState <= TaskState.Complete && !t.ObservedState().IsTerminal());
 
     private void Create(Action<ServiceSpec>? change = null)
@@ -160,7 +159,7 @@ public sealed class JobRequestsTests : IAsyncDisposable
         _world.AddNodes(1);
         _world.Do(tx => tx.Create(new Service
         {
-            Id = Id, Spec = spec, SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex }, JobStatus = JobRuns.CreateWaiting(0),
+            Id = Id, Spec = spec, SpecVersion = new ObjectVersion { Index = tx.EntryIndex }, JobStatus = JobRuns.CreateWaiting(0),
         }));
     }
 

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -111,5 +110,5 @@ public sealed class JobSchedulerTests : IAsyncDisposable
         _world.CreateService(TestSpecs.ReplicatedJob("report", 1, 1, s => JobSchedule.Write(s.Annotations, "*/10 * * * *", overlap: overlap)));
     }
 
-    private IEnumerable<ulong> Runs() => _world.Tasks(Id).Select(static (ApiTask t) => t.GetRun()).Distinct().Order();
+    private IEnumerable<ulong> Runs() => _world.Tasks(Id).Select(static (ClusterTask t) => t.GetRun()).Distinct().Order();
 }

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
@@ -52,7 +51,7 @@ public sealed class LeaderKillTests
             TestSpecs.Replicated("web", 2, static s => s.Restart(Condition.Any, delay: 2, attempts: 3))),
     }.RunAsync(static (world, where) =>
     {
-        foreach (IGrouping<ulong, ApiTask> slot in world.Tasks(Web).GroupBy(static t => t.Slot))
+        foreach (IGrouping<ulong, ClusterTask> slot in world.Tasks(Web).GroupBy(static t => t.Slot))
         {
             Assert.True(slot.Count() == 4, $"{where}: slot {slot.Key} had {slot.Count()} tasks, but one task and three restarts are allowed");
         }
@@ -115,7 +114,7 @@ public sealed class LeaderKillTests
 
     private static void AssertRuns(World world, string where, string image, int count)
     {
-        List<ApiTask> running = world.Running(Web);
+        List<ClusterTask> running = world.Running(Web);
         Assert.True(running.Count == count && world.MustRun(Web).Count == count, $"{where}: {running.Count} of {count} tasks run");
         Assert.True(running.Select(static t => t.Slot).Distinct().Count() == count, $"{where}: two tasks run in one slot");
         Assert.True(running.All(t => t.Spec.Container.Image == image), $"{where}: a task does not run {image}");

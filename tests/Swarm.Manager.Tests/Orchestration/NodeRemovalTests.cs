@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -17,7 +16,7 @@ public sealed class NodeRemovalTests
         world.AddNodes(1);
         string id = world.CreateService(TestSpecs.Replicated("web", 3));
         world.RunAgents();
-        List<ApiTask> old = world.Running(id);
+        List<ClusterTask> old = world.Running(id);
         world.AddNode("n2");
 
         world.Do(tx => tx.Remove<Node>("n1"));
@@ -35,7 +34,7 @@ public sealed class NodeRemovalTests
         world.AddNodes(2);
         string id = world.CreateService(TestSpecs.Replicated("web", 1));
         world.RunAgents();
-        ApiTask failed = world.MustRunIn(id, 1);
+        ClusterTask failed = world.MustRunIn(id, 1);
         world.Report(failed.Id, TaskState.Failed);
 
         world.Do(tx => tx.Remove<Node>(failed.NodeId));
@@ -54,7 +53,7 @@ public sealed class NodeRemovalTests
 
         world.Do(tx => tx.Remove<Node>("n1"));
 
-        Assert.All(world.View.All<ApiTask>(), t => Assert.Equal(TaskState.Orphaned, t.ObservedState()));
+        Assert.All(world.View.All<ClusterTask>(), t => Assert.Equal(TaskState.Orphaned, t.ObservedState()));
         Assert.True(world.Writer.Counters.EntriesProposed - before > 3);
         Assert.Equal(0, world.Writer.Counters.Errors);
     }
@@ -63,13 +62,13 @@ public sealed class NodeRemovalTests
     public async Task RemovedNode_LeaderChangesBefore_TheNextOneFindsWhatIsLeft()
     {
         await using var world = new World();
-        world.Do(static tx => tx.Create(new ApiTask
+        world.Do(static tx => tx.Create(new ClusterTask
         {
-            Id = "lost", NodeId = "gone", DesiredState = TaskState.Running, Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+            Id = "lost", NodeId = "gone", DesiredState = TaskState.Running, Status = new ClusterTaskStatus { State = TaskState.Running },
         }));
         world.StartNewTerm();
 
-        Assert.Null(world.View.Get<ApiTask>("lost")); // The task is orphaned and has no service, so it is deleted.
+        Assert.Null(world.View.Get<ClusterTask>("lost")); // The task is orphaned and has no service, so it is deleted.
     }
 
     private static void PutLooseTasks(World world, int count)
@@ -78,14 +77,14 @@ public sealed class NodeRemovalTests
         for (int i = 0; i < count; i++)
         {
             string id = $"t{i:D3}";
-            world.Do(tx => tx.Create(new ApiTask
+            world.Do(tx => tx.Create(new ClusterTask
             {
                 Id = id,
                 NodeId = "n1",
                 ServiceId = "svc-any",
                 DesiredState = TaskState.Shutdown,
                 Slot = ulong.Parse(id.AsSpan(1), null) + 1,
-                Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+                Status = new ClusterTaskStatus { State = TaskState.Running },
                 Annotations = new Annotations { Labels = { ["size"] = new string('x', 200) } },
             }));
         }

@@ -6,7 +6,6 @@ using Swarm.Manager;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Orchestration.Work;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -18,12 +17,12 @@ public sealed class PartsTests
     public void TaskFactory_Service_SharesItsSpecs()
     {
         ServiceSpec spec = TestSpecs.Replicated("web", 1, static s => s.Endpoint = new EndpointSpec());
-        var service = new Service { Id = "s", Spec = spec, SpecVersion = new Api.Objects.Version { Index = 7 } };
+        var service = new Service { Id = "s", Spec = spec, SpecVersion = new ObjectVersion { Index = 7 } };
         var driver = new Driver { Name = "journald" };
         var cluster = new Cluster { Spec = new ClusterSpec { TaskDefaults = new TaskDefaults { LogDriver = driver } } };
         Timestamp now = Start.ToTimestamp();
 
-        ApiTask task = TaskFactory.Create("t", service, cluster, 3, "", TaskState.Ready, now);
+        ClusterTask task = TaskFactory.Create("t", service, cluster, 3, "", TaskState.Ready, now);
         Assert.Same(spec.Task, task.Spec);
         Assert.Same(spec.Annotations, task.ServiceAnnotations);
         Assert.Same(spec.Endpoint, task.Endpoint.Spec);
@@ -38,13 +37,13 @@ public sealed class PartsTests
     public void TaskFactory_NewTasks_ShareEmptyCollectionsUntilOneChanges()
     {
         var service = new Service { Id = "s", Spec = TestSpecs.Replicated("web", 2) };
-        ApiTask first = TaskFactory.Create("t1", service, null, 1, "", TaskState.Running, new Timestamp());
-        ApiTask second = TaskFactory.Create("t2", service, null, 2, "", TaskState.Running, new Timestamp());
+        ClusterTask first = TaskFactory.Create("t1", service, null, 1, "", TaskState.Running, new Timestamp());
+        ClusterTask second = TaskFactory.Create("t2", service, null, 2, "", TaskState.Running, new Timestamp());
         Assert.Same(first.Networks, second.Networks);
         Assert.Same(first.Endpoint, second.Endpoint);
         Assert.Equal(("t1", 1UL, "t2", 2UL), (first.Id, first.Slot, second.Id, second.Slot));
 
-        ApiTask changed = first.WithNetworks([new NetworkAttachment()]).WithEndpoint(first.Endpoint.WithPorts([new PortConfig()]));
+        ClusterTask changed = first.WithNetworks([new NetworkAttachment()]).WithEndpoint(first.Endpoint.WithPorts([new PortConfig()]));
 
         Assert.Single(changed.Networks);
         Assert.Single(changed.Endpoint.Ports);

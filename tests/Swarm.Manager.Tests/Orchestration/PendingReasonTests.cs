@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -27,7 +27,7 @@ public sealed class PendingReasonTests : IAsyncDisposable
         _world.SetLabel("n1", "disk", "ssd");
         _world.Advance(1);
 
-        ApiTask placed = Assert.Single(_world.Running(id));
+        ClusterTask placed = Assert.Single(_world.Running(id));
         Assert.Equal("", PendingReason.Of(placed));
         Assert.Equal("", PendingReason.MainOf(placed));
         Assert.Null(placed.Annotations);

@@ -7,7 +7,6 @@ using Swarm.Orchestration.Scheduling;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -28,8 +27,8 @@ public sealed class PlacementPluginTests : IAsyncDisposable
         _world.CreateService(TestSpecs.Replicated("web", 1));
 
         StoreChange placement = Assert.Single(
-            _world.Changes, static c => c is { Old: ApiTask { NodeId: "" }, New: ApiTask { NodeId: "n1" } });
-        Assert.Equal([PlacementClaim.Named("licence", "A")], ((ApiTask)placement.New!).AssignedGenericResources);
+            _world.Changes, static c => c is { Old: ClusterTask { NodeId: "" }, New: ClusterTask { NodeId: "n1" } });
+        Assert.Equal([PlacementClaim.Named("licence", "A")], ((ClusterTask)placement.New!).AssignedGenericResources);
     }
 
     [Fact]

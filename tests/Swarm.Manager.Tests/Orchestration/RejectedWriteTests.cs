@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -50,7 +49,7 @@ public sealed class RejectedWriteTests : IAsyncDisposable
         _world.Do(tx =>
         {
             Service service = tx.Get<Service>(big)!;
-            tx.Update(service.WithSpec(service.Spec.WithImage("web:2")).WithSpecVersion(new Api.Objects.Version { Index = tx.EntryIndex }));
+            tx.Update(service.WithSpec(service.Spec.WithImage("web:2")).WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex }));
         });
         _world.UpdateService(web, static s => s.WithImage("web:2"));
         _world.Advance(60);
@@ -64,7 +63,7 @@ public sealed class RejectedWriteTests : IAsyncDisposable
         _world.AddNodes(1);
         _world.Do(static tx =>
         {
-            var task = new ApiTask { Id = "a-big", DesiredState = TaskState.Running, Status = new Api.Objects.TaskStatus { State = TaskState.New } };
+            var task = new ClusterTask { Id = "a-big", DesiredState = TaskState.Running, Status = new ClusterTaskStatus { State = TaskState.New } };
             task.Annotations = new Annotations { Labels = { ["fill"] = new string('x', EntryBytes - 95) } };
             tx.Create(task);
         });

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Orchestration.Tests;
@@ -31,7 +30,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         Assert.All(_world.Tasks(id), static t => Assert.Equal(t.Slot == 0, t.HasFirstSlot()));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Complete, t.ObservedState()));
         Assert.All(_world.Tasks(id), static t => Assert.Equal(TaskState.Complete, t.DesiredState));
-        Assert.All(_world.Tasks(id), static t => Assert.Equal(new Api.Objects.Version(), t.JobIteration));
+        Assert.All(_world.Tasks(id), static t => Assert.Equal(new ObjectVersion(), t.JobIteration));
         int writes = _world.Writes;
         _world.Advance(600);
         Assert.Equal(writes, _world.Writes);
@@ -53,7 +52,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
     public void Job_TaskFails_IsRestartedInItsSlotAfterTheDelay()
     {
         string id = Start(completions: 2, concurrent: 2);
-        ApiTask failed = ActiveIn(id, 0);
+        ClusterTask failed = ActiveIn(id, 0);
         _world.Report(ActiveIn(id, 1).Id, TaskState.Complete);
         _world.Report(failed.Id, TaskState.Failed);
         _world.Advance(4);
@@ -121,10 +120,10 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
     public void Node_ReportsTheEndAfterItsTaskWasReplaced_DoesTheWorkOnce()
     {
         string id = Start(completions: 1, concurrent: 1);
-        ApiTask first = Assert.Single(Active(id));
+        ClusterTask first = Assert.Single(Active(id));
         _world.TakeDown(first.NodeId);
         _world.Advance(10);
-        ApiTask second = Assert.Single(Active(id), t => t.Id != first.Id);
+        ClusterTask second = Assert.Single(Active(id), t => t.Id != first.Id);
         Assert.NotEqual(first.NodeId, second.NodeId);
 
         _world.Report(first.Id, TaskState.Complete);
@@ -181,7 +180,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         Command = world => world.CreateService(TestSpecs.ReplicatedJob("import", 4, concurrent)),
     }.RunAsync(static (world, where) =>
     {
-        List<ApiTask> tasks = world.Tasks("svc-import");
+        List<ClusterTask> tasks = world.Tasks("svc-import");
         Assert.True(tasks.Count == 4, $"{where}: {tasks.Count} tasks for 4 slots");
         Assert.True(tasks.All(static t => t.ObservedState() == TaskState.Complete), $"{where}: a task has not completed");
     });
@@ -200,7 +199,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
         Seconds = 120,
     }.RunAsync(static (world, where) =>
     {
-        List<ApiTask> tasks = world.Tasks("svc-import");
+        List<ClusterTask> tasks = world.Tasks("svc-import");
         int completed = tasks.Count(static t => t.GetRun() == 1 && t.ObservedState() == TaskState.Complete);
         Assert.True(completed == 3, $"{where}: {completed} of 3 tasks have completed");
         Assert.True(tasks.All(static t => t.ObservedState().IsTerminal()), $"{where}: a task of the first run still runs");
@@ -216,7 +215,7 @@ public sealed class ReplicatedJobTests : IAsyncDisposable
 
     private bool HasEnded(string id) => ServiceCompletion.HasRunEnded(_world.Service(id), _world.View);
 
-    private List<ApiTask> Active(string id) => _world.Tasks(id).FindAll(static t => t.IsActive());
+    private List<ClusterTask> Active(string id) => _world.Tasks(id).FindAll(static t => t.IsActive());
 
-    private ApiTask ActiveIn(string id, ulong slot) => Assert.Single(Active(id), t => t.Slot == slot);
+    private ClusterTask ActiveIn(string id, ulong slot) => Assert.Single(Active(id), t => t.Slot == slot);
 }

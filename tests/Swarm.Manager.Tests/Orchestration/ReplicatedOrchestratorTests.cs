@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
@@ -22,7 +21,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
         _world.AddNodes(2);
         string id = _world.CreateService(TestSpecs.Replicated("web", 5));
 
-        List<ApiTask> tasks = _world.Tasks(id);
+        List<ClusterTask> tasks = _world.Tasks(id);
         Assert.Equal([1UL, 2, 3, 4, 5], tasks.Select(static t => t.Slot));
         Assert.All(tasks, t =>
         {
@@ -43,11 +42,11 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
         _world.RunAgents();
         string gone = _world.MustRunIn(id, 2).Id;
         HashSet<string> kept = [_world.MustRunIn(id, 1).Id, _world.MustRunIn(id, 3).Id];
-        _world.Do(tx => tx.Remove<ApiTask>(gone));
+        _world.Do(tx => tx.Remove<ClusterTask>(gone));
         _world.Scale(id, 5);
         _world.RunAgents();
 
-        List<ApiTask> running = _world.Running(id);
+        List<ClusterTask> running = _world.Running(id);
         Assert.Equal([1UL, 2, 3, 4, 5], running.Select(static t => t.Slot));
         Assert.Superset(kept, running.Select(static t => t.Id).ToHashSet());
     }
@@ -120,7 +119,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
         Assert.All(lost, pair =>
         {
             Assert.Equal(TaskState.Shutdown, _world.Get(pair.Value).DesiredState);
-            ApiTask next = _world.MustRunIn(id, pair.Key);
+            ClusterTask next = _world.MustRunIn(id, pair.Key);
             Assert.NotEqual(pair.Value, next.Id);
             Assert.Equal(("n2", TaskState.Ready), (next.NodeId, next.DesiredState));
         });
@@ -143,7 +142,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.SetAvailability("n1", Availability.Drain);
-        ApiTask moved = Assert.Single(_world.MustRun(id), static t => t.DesiredState == TaskState.Ready);
+        ClusterTask moved = Assert.Single(_world.MustRun(id), static t => t.DesiredState == TaskState.Ready);
         Assert.Equal("n2", moved.NodeId);
         _world.Stops = static _ => true;
         _world.RunAgents();
@@ -158,7 +157,7 @@ public sealed class ReplicatedOrchestratorTests : IAsyncDisposable
         _world.RunAgents();
         _world.Stops = static _ => false;
         _world.Leave("n1");
-        ApiTask moved = Assert.Single(_world.MustRun(id), static t => t.DesiredState == TaskState.Ready);
+        ClusterTask moved = Assert.Single(_world.MustRun(id), static t => t.DesiredState == TaskState.Ready);
         Assert.Equal("n2", moved.NodeId);
         _world.Stops = static _ => true;
         _world.RunAgents();

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Orchestration.Tests;
@@ -76,7 +75,7 @@ public sealed class RestartBackoffTests : IAsyncDisposable
         }
 
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
-        ApiTask waiting = _world.MustRunIn(id, 1);
+        ClusterTask waiting = _world.MustRunIn(id, 1);
         double delay = RestartBackoff.GetDelay(waiting).TotalSeconds;
         Assert.InRange(delay, 60, 80);
         _world.Advance(delay - 10);

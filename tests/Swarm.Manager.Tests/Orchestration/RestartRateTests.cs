@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Orchestration.Tests;
@@ -85,7 +85,7 @@ public sealed class RestartRateTests : IAsyncDisposable
         ulong index = _world.View.Index;
         _world.Advance(Minute);
 
-        int created = _world.Changes.Skip(changes).Count(static c => c is { Action: Store.ChangeAction.Create, Subject: ApiTask });
+        int created = _world.Changes.Skip(changes).Count(static c => c is { Action: Store.ChangeAction.Create, Subject: ClusterTask });
         int replacements = (int)(Minute / delay);
         Assert.InRange(created, replacements - 1, replacements + 2);
 

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Orchestration.Tests;
@@ -72,7 +71,7 @@ public sealed class RestartTests : IAsyncDisposable
     {
         string id = Start(Condition.Any, delay: 0);
         _world.Report(_world.MustRunIn(id, 1).Id, TaskState.Failed);
-        ApiTask next = _world.MustRunIn(id, 1);
+        ClusterTask next = _world.MustRunIn(id, 1);
         Assert.Equal((TaskState.Assigned, TaskState.Running), (next.ObservedState(), next.DesiredState));
     }
 

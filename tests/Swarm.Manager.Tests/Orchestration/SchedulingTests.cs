@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
@@ -19,7 +18,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     public void Allocator_NoNetworks_TaskIsPendingWithTheWordsOfSwarmKit()
     {
         string id = _world.CreateService(TestSpecs.Replicated("web", 1));
-        ApiTask task = Assert.Single(_world.Tasks(id));
+        ClusterTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal((TaskState.Pending, "pending task scheduling"), (task.ObservedState(), task.Status.Message));
         Assert.Equal("no suitable node", task.Status.Err);
     }
@@ -42,7 +41,7 @@ public sealed class SchedulingTests : IAsyncDisposable
                 s.Publish(80, 8080);
             }
         }));
-        ApiTask task = Assert.Single(_world.Tasks(id));
+        ClusterTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal(TaskState.New, task.ObservedState());
         Assert.StartsWith($"{TaskAllocator.WaitingMessage}: {reason}", task.Status.Message, StringComparison.Ordinal);
         int writes = _world.Writes;
@@ -75,7 +74,7 @@ public sealed class SchedulingTests : IAsyncDisposable
         _world.AddNodes(1);
         PortConfig[] ports = [HostPort(8080), HostPort(0)];
         string id = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Endpoint = new EndpointSpec { Ports = { ports } }));
-        ApiTask first = Assert.Single(_world.Tasks(id));
+        ClusterTask first = Assert.Single(_world.Tasks(id));
         Assert.Equal(ports, first.Endpoint.Ports);
         Assert.Equal(ports, first.Endpoint.Spec.Ports);
 
@@ -83,7 +82,7 @@ public sealed class SchedulingTests : IAsyncDisposable
         _world.Report(first.Id, TaskState.Failed);
         _world.Advance(60);
         _world.RunAgents();
-        ApiTask second = Assert.Single(_world.Running(id));
+        ClusterTask second = Assert.Single(_world.Running(id));
         Assert.NotEqual(first.Id, second.Id);
         Assert.Equal(ports, second.Endpoint.Ports);
     }
@@ -120,7 +119,7 @@ public sealed class SchedulingTests : IAsyncDisposable
         {
             Ports = { HostPort(8080) },
         }));
-        ApiTask[] placed = [.. _world.Tasks(id).Where(static t => t.ObservedState() == TaskState.Assigned)];
+        ClusterTask[] placed = [.. _world.Tasks(id).Where(static t => t.ObservedState() == TaskState.Assigned)];
         Assert.Equal(["n1", "n2"], placed.Select(static t => t.NodeId).Order());
         Assert.Single(_world.Tasks(id), static t => t.Status.Err.StartsWith("no suitable node (", StringComparison.Ordinal));
     }
@@ -130,7 +129,7 @@ public sealed class SchedulingTests : IAsyncDisposable
     {
         string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.AddNode("n1");
-        ApiTask task = Assert.Single(_world.Tasks(id));
+        ClusterTask task = Assert.Single(_world.Tasks(id));
         Assert.Equal((TaskState.Assigned, "n1"), (task.ObservedState(), task.NodeId));
         Assert.Equal(("scheduler assigned task to node", ""), (task.Status.Message, task.Status.Err));
     }
@@ -142,7 +141,7 @@ public sealed class SchedulingTests : IAsyncDisposable
         string small = _world.CreateService(TestSpecs.Replicated("small", 1, static s => Reserve(s, 3)));
         _world.RunAgents();
         string big = _world.CreateService(TestSpecs.Replicated("big", 1, static s => Reserve(s, 2)));
-        ApiTask waiting = Assert.Single(_world.Tasks(big));
+        ClusterTask waiting = Assert.Single(_world.Tasks(big));
         Assert.Equal(TaskState.Pending, waiting.ObservedState());
         Assert.Contains("1 node", waiting.Status.Err, StringComparison.Ordinal);
         int writes = _world.Writes;
@@ -191,7 +190,7 @@ public sealed class SchedulingTests : IAsyncDisposable
         string hog = _world.CreateService(TestSpecs.Replicated("hog", 1, static s => Reserve(s, 4)));
         string node = Assert.Single(_world.Tasks(hog)).NodeId;
         string id = _world.CreateService(TestSpecs.Global("agent", static s => Reserve(s, 1)));
-        ApiTask waiting = Assert.Single(_world.Tasks(id), static t => t.ObservedState() == TaskState.Pending);
+        ClusterTask waiting = Assert.Single(_world.Tasks(id), static t => t.ObservedState() == TaskState.Pending);
         Assert.Equal(node, waiting.NodeId);
         Assert.NotEqual("", waiting.Status.Err);
         _world.RemoveService(hog);

@@ -6,7 +6,6 @@ using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -98,7 +97,7 @@ public sealed class SkippedObjectsTests : IAsyncDisposable
         private protected override bool Handles(Service service) => Sound(service, defects.TakeIn)
             && service.Spec.ModeCase == ServiceSpec.ModeOneofCase.None;
 
-        private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+        private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
             head.TasksBySlot(serviceId, key.Slot);
 
         private protected override SlotDecision Plan(

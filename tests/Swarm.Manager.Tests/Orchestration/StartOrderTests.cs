@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -135,7 +134,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         _world.CreateService(TestSpecs.GlobalJob("database"));
         CreateWeb();
         _world.Advance(10);
-        Swarm.Api.Objects.Task[] tasks = [.. _world.Tasks(Database).Where(static t => t.IsActive())];
+        ClusterTask[] tasks = [.. _world.Tasks(Database).Where(static t => t.IsActive())];
         _world.Report(tasks[0].Id, TaskState.Complete);
         _world.RunAgents();
         Assert.Empty(_world.Running(Web));
@@ -219,7 +218,7 @@ public sealed class StartOrderTests : IAsyncDisposable
         {
             Id = Database,
             Spec = TestSpecs.ReplicatedJob("database", completions: 1, concurrent: 1),
-            SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
+            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
             JobStatus = JobRuns.CreateWaiting(nextRun),
         }));
         CreateWeb();

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Orchestration.Tests;
@@ -24,7 +23,7 @@ public sealed class TaskReaperTests : IAsyncDisposable
         SetLimit(limit);
         string id = Start(static _ => { });
         Fail(id, 8);
-        List<ApiTask> tasks = _world.Tasks(id);
+        List<ClusterTask> tasks = _world.Tasks(id);
         Assert.Equal(left, tasks.Count);
         Assert.Equal(TaskState.Running, tasks[^1].ObservedState());
         Assert.All(tasks.SkipLast(1), static t => Assert.Equal(TaskState.Failed, t.ObservedState()));
@@ -108,25 +107,25 @@ public sealed class TaskReaperTests : IAsyncDisposable
     public void Reaper_LostTaskWithoutService_IsDeleted()
     {
         _world.AddNodes(1);
-        _world.Do(static tx => tx.Create(new ApiTask
+        _world.Do(static tx => tx.Create(new ClusterTask
         {
-            Id = "alone", NodeId = "n1", DesiredState = TaskState.Running, Status = new Api.Objects.TaskStatus { State = TaskState.Orphaned },
+            Id = "alone", NodeId = "n1", DesiredState = TaskState.Running, Status = new ClusterTaskStatus { State = TaskState.Orphaned },
         }));
-        Assert.Null(_world.View.Get<ApiTask>("alone"));
+        Assert.Null(_world.View.Get<ClusterTask>("alone"));
     }
 
     [Fact]
     public void Reaper_TasksOfAServiceThatIsGone_AreRemovedByTheNextLeader()
     {
         _world.AddNodes(1);
-        _world.Do(static tx => tx.Create(new ApiTask
+        _world.Do(static tx => tx.Create(new ClusterTask
         {
             Id = "left", ServiceId = "gone", Slot = 1, NodeId = "n1", DesiredState = TaskState.Running,
-            Status = new Api.Objects.TaskStatus { State = TaskState.Running },
+            Status = new ClusterTaskStatus { State = TaskState.Running },
         }));
         Assert.Equal(TaskState.Remove, _world.Get("left").DesiredState);
         _world.RunAgents();
-        Assert.Null(_world.View.Get<ApiTask>("left"));
+        Assert.Null(_world.View.Get<ClusterTask>("left"));
     }
 
     private string Start(Action<ServiceSpec> change)

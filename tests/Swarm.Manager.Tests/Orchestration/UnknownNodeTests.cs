@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Orchestration.Tests;
@@ -137,7 +136,7 @@ public sealed class UnknownNodeTests : IAsyncDisposable
         _world.Report(task, end, "the container was stopped");
         _world.Advance(10);
 
-        ApiTask next = Assert.Single(_world.Running(id));
+        ClusterTask next = Assert.Single(_world.Running(id));
         Assert.NotEqual(task, next.Id);
         Assert.Equal(0, RestartBackoff.GetRestarts(next));
     }
@@ -148,7 +147,7 @@ public sealed class UnknownNodeTests : IAsyncDisposable
         _world.AddNodes(2);
         string id = _world.CreateService(TestSpecs.Replicated("web", 1));
         _world.Advance(1);
-        ApiTask old = _world.MustRunIn(id, 1);
+        ClusterTask old = _world.MustRunIn(id, 1);
         _world.TakeDown(old.NodeId);
         _world.Advance(10);
         string other = Assert.Single(_world.Running(id)).NodeId;

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using FailureAction = Swarm.Api.UpdateConfig.Types.FailureAction;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
@@ -310,7 +309,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
     public void Update_ActionRollback_GoesBackToThePreviousSpec()
     {
         string id = Start(3, static c => c.FailureAction = FailureAction.Rollback);
-        Api.Objects.Version first = _world.Service(id).SpecVersion;
+        ObjectVersion first = _world.Service(id).SpecVersion;
         _world.OnRun = static t => t.Spec.Container.Image == "bad" ? TaskState.Failed : TaskState.Running;
         Update(id, "bad");
         _world.Advance(60);
@@ -396,7 +395,7 @@ public sealed partial class UpdateTests : IAsyncDisposable
         int away = 0, max = 0;
         foreach (StoreChange change in _world.Changes)
         {
-            if (change.Old is ApiTask before && change.New is ApiTask after)
+            if (change.Old is ClusterTask before && change.New is ClusterTask after)
             {
                 away += Serves(before) && !Serves(after) ? 1 : !Serves(before) && Serves(after) ? -1 : 0;
                 max = Math.Max(max, away);
@@ -406,5 +405,5 @@ public sealed partial class UpdateTests : IAsyncDisposable
         return max;
     }
 
-    private static bool Serves(ApiTask task) => task.ObservedState() == TaskState.Running && task.DesiredState == TaskState.Running;
+    private static bool Serves(ClusterTask task) => task.ObservedState() == TaskState.Running && task.DesiredState == TaskState.Running;
 }

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Samples.RaftTool;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.RaftTool;
 
@@ -33,7 +32,7 @@ public sealed class RedactorTests
     public void Redact_TaskInTheLog_HidesTheVariablesOfItsProcess()
     {
         var process = new ProcessSpec { Command = "server", Env = { $"DB_PASSWORD={Password}" } };
-        ApiTask task = Generic(process);
+        ClusterTask task = Generic(process);
 
         Redactor.Redact(new StoreAction { Task = task });
 
@@ -44,14 +43,14 @@ public sealed class RedactorTests
     [Fact]
     public void Redact_WorkOfAnotherExecutor_HidesItCompletely()
     {
-        ApiTask task = Generic(new InProcessSpec { Name = "work", Settings = { ["password"] = Password } });
+        ClusterTask task = Generic(new InProcessSpec { Name = "work", Settings = { ["password"] = Password } });
 
         Redactor.Redact(task);
 
         Assert.Equal("[REDACTED]", task.Spec.Generic.Payload.Value.ToStringUtf8());
     }
 
-    private static ApiTask Generic(IMessage work) =>
+    private static ClusterTask Generic(IMessage work) =>
         new() { Id = "task1", Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "work", Payload = Any.Pack(work) } } };
 
     private static TaskSpec Container() => new()

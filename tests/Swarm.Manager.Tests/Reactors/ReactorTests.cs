@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using Swarm.Api.Objects;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Reactors;
 
@@ -52,7 +52,7 @@ public sealed class ReactorTests : IDisposable
     public void Start_ManagerLeads_DeliversTheStateOnce()
     {
         Assert.Equal((1, 1, 0), (_core.Resets, _core.Terms, _core.Changes.Count));
-        Assert.Equal(Tasks, _core.View.Count<ApiTask>());
+        Assert.Equal(Tasks, _core.View.Count<ClusterTask>());
     }
 
     [Fact]
@@ -66,18 +66,18 @@ public sealed class ReactorTests : IDisposable
             {
                 for (int i = 0; i < 50; i++)
                 {
-                    tx.Update(tx.Get<ApiTask>($"t{i * 300:00000}")!.WithSlot(slot));
+                    tx.Update(tx.Get<ClusterTask>($"t{i * 300:00000}")!.WithSlot(slot));
                 }
             });
         }
 
-        Write(static tx => tx.Remove<ApiTask>("t00001"));
+        Write(static tx => tx.Remove<ClusterTask>("t00001"));
         Write(static tx => tx.Create(TestObjects.Task("new", "n1")));
         _slow.Pump();
 
         Assert.Equal((1, 1), (_core.Resets, _core.Terms));
         Assert.Equal(52, _core.Changes.Count);
-        Assert.All(_core.Changes, change => Assert.Same(_writer.Committed.Get<ApiTask>(change.Subject.Id), change.New));
+        Assert.All(_core.Changes, change => Assert.Same(_writer.Committed.Get<ClusterTask>(change.Subject.Id), change.New));
         Assert.Equal("t00001", Assert.Single(_core.Changes, static change => change.Action == ChangeAction.Remove).Old!.Id);
     }
 
@@ -91,7 +91,7 @@ public sealed class ReactorTests : IDisposable
             {
                 for (int i = 0; i < TasksPerCommand; i++)
                 {
-                    tx.Update(tx.Get<ApiTask>($"t{i:00000}")!.WithSlot(slot));
+                    tx.Update(tx.Get<ClusterTask>($"t{i:00000}")!.WithSlot(slot));
                 }
             });
         }
@@ -99,11 +99,11 @@ public sealed class ReactorTests : IDisposable
         _slow.Pump();
         _core.Changes.Clear();
 
-        Write(static tx => tx.Update(tx.Get<ApiTask>("t00001")!.WithSlot(99)));
+        Write(static tx => tx.Update(tx.Get<ClusterTask>("t00001")!.WithSlot(99)));
         _slow.Pump();
 
         StoreChange change = Assert.Single(_core.Changes);
-        Assert.Equal((12ul, 99ul), (((ApiTask)change.Old!).Slot, ((ApiTask)change.New!).Slot));
+        Assert.Equal((12ul, 99ul), (((ClusterTask)change.Old!).Slot, ((ClusterTask)change.New!).Slot));
     }
 
     [Fact]

@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Orchestration.Tests;
@@ -134,13 +133,13 @@ public sealed class VersionUpdateTests : IAsyncDisposable
         Command = static world => CreateSecret(world, 2),
     }.RunAsync(static (world, where) =>
     {
-        List<ApiTask> running = world.Running("svc-web");
+        List<ClusterTask> running = world.Running("svc-web");
         Assert.True(running.Count == 3 && running.All(static t => SecretOf(t) == "password-2"), $"{where}: a task has the old secret");
         IReadOnlyList<ServiceRevision> history = RevisionHistory.Read(world.View, world.Service("svc-web"));
         Assert.True(history.Count == 2, $"{where}: the history has {history.Count} specs");
     });
 
-    private static string SecretOf(ApiTask task) => task.Spec.Container.Secrets[0].SecretId;
+    private static string SecretOf(ClusterTask task) => task.Spec.Container.Secrets[0].SecretId;
 
     private static void CreateSecret(World world, int version, string? id = null)
     {

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
@@ -41,10 +40,10 @@ public sealed class VolumeTests : IAsyncDisposable
     {
         string service = CreateService();
 
-        ApiTask task = Assert.Single(_world.Tasks(service));
+        ClusterTask task = Assert.Single(_world.Tasks(service));
         Assert.Equal(VolumeId, Assert.Single(task.Volumes).Id);
         Assert.Equal((task.NodeId, State.PendingPublish), Status());
-        int placed = _world.Changes.FindIndex(static c => c.New is ApiTask { NodeId.Length: > 0 });
+        int placed = _world.Changes.FindIndex(static c => c.New is ClusterTask { NodeId.Length: > 0 });
         int requested = _world.Changes.FindIndex(static c => c.New is Volume { PublishStatus.Count: > 0 });
         Assert.Equal(_world.Changes[placed].New!.Meta!.Version, _world.Changes[requested].New!.Meta!.Version);
     }
@@ -58,7 +57,7 @@ public sealed class VolumeTests : IAsyncDisposable
         _world.UpdateService(service, static s => s.WithImage("web:2"));
         _world.Advance(60);
 
-        ApiTask task = Assert.Single(_world.Running(service));
+        ClusterTask task = Assert.Single(_world.Running(service));
         Assert.Equal(("web:2", VolumeId), (task.Spec.Container.Image, Assert.Single(task.Volumes).Id));
     }
 
@@ -116,7 +115,7 @@ public sealed class VolumeTests : IAsyncDisposable
         _world.Advance(10);
 
         Assert.Equal(TaskState.Shutdown, _world.Get(old).ObservedState());
-        ApiTask next = _world.MustRunIn(service, 1);
+        ClusterTask next = _world.MustRunIn(service, 1);
         Assert.Equal(TaskState.Pending, next.ObservedState());
         Assert.Contains("volume data is drained", next.Status.Err, StringComparison.Ordinal);
         Assert.Equal(State.PendingNodeUnpublish, Status()!.Value.State);

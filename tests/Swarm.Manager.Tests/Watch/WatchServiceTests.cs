@@ -7,7 +7,6 @@ using Swarm.Core;
 using Swarm.Manager.Tests.ControlApi;
 using Swarm.Store;
 using static Swarm.Api.WatchActionKind;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Watch;
 
@@ -44,7 +43,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
                         break;
                     case 1:
                         ulong back = one._log.Last - Math.Min(one._log.Last, random.NextUInt64() % 14);
-                        (stream, call) = one.Watch(new WatchRequest { ResumeFrom = new Api.Objects.Version { Index = back } });
+                        (stream, call) = one.Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = back } });
                         await Task.WhenAny(stream.WaitUntilAsync(static m => m.Count > 0), call);
                         watches.Add((back, back, stream, call));
                         break;
@@ -103,8 +102,8 @@ public sealed class WatchServiceTests : IAsyncDisposable
         _log.Commit(Create(Config("c", "x")));
         await WaitForHistoryAsync();
 
-        (_, Task before) = Watch(new WatchRequest { ResumeFrom = new Api.Objects.Version { Index = snapshot - 1 } });
-        (WatchStream after, _) = Watch(new WatchRequest { ResumeFrom = new Api.Objects.Version { Index = snapshot } });
+        (_, Task before) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = snapshot - 1 } });
+        (WatchStream after, _) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = snapshot } });
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(() => before);
         Assert.Equal(SwarmErrorCode.Aborted, error.Code);
@@ -120,7 +119,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
         await StartAsync(read: static _ => Task.FromResult(StoreView.FromSnapshot(3, new StoreSnapshot())));
         _log.Commit(Create(Config("a", "x")));
         await WaitForHistoryAsync();
-        (WatchStream stream, _) = Watch(new WatchRequest { ResumeFrom = new Api.Objects.Version { Index = 3 } });
+        (WatchStream stream, _) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = 3 } });
         await stream.WaitUntilAsync(static m => m.Count > 0);
 
         foreach (string id in new[] { "b", "c", "d" })
@@ -139,7 +138,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
         _log.Commit(Create(Config("a", "x")));
         await WaitForHistoryAsync();
 
-        (WatchStream stream, Task call) = Watch(new WatchRequest { ResumeFrom = new Api.Objects.Version { Index = _log.Last + 1000 } });
+        (WatchStream stream, Task call) = Watch(new WatchRequest { ResumeFrom = new ObjectVersion { Index = _log.Last + 1000 } });
 
         Assert.Equal(SwarmErrorCode.Aborted, (await Assert.ThrowsAsync<SwarmException>(() => call)).Code);
         Assert.Empty(stream.Messages);
@@ -323,8 +322,8 @@ public sealed class WatchServiceTests : IAsyncDisposable
         yield return new Node { Id = "n2" };
         yield return new Service { Id = "s1", Spec = new ServiceSpec { Annotations = Named("web", "front") } };
         yield return new Service { Id = "s2", Spec = new ServiceSpec { Annotations = Named("db", "back") } };
-        yield return new ApiTask { Id = "t1", ServiceId = "s1", NodeId = "n1", Slot = 3, DesiredState = TaskState.Running };
-        yield return new ApiTask { Id = "t2", ServiceId = "s2", NodeId = "n1", Slot = 4, DesiredState = TaskState.Shutdown };
+        yield return new ClusterTask { Id = "t1", ServiceId = "s1", NodeId = "n1", Slot = 3, DesiredState = TaskState.Running };
+        yield return new ClusterTask { Id = "t2", ServiceId = "s2", NodeId = "n1", Slot = 4, DesiredState = TaskState.Shutdown };
         yield return new Api.Objects.Extension { Id = "e1", Annotations = new Annotations { Name = "disk" } };
         yield return new Api.Objects.Extension { Id = "e2", Annotations = new Annotations { Name = "tape" } };
         yield return new Resource { Id = "r1", Kind = "disk", Annotations = new Annotations { Name = "r1" } };
@@ -338,7 +337,7 @@ public sealed class WatchServiceTests : IAsyncDisposable
         {
             Node x => (object)(action.Node = x),
             Service x => action.Service = x,
-            ApiTask x => action.Task = x,
+            ClusterTask x => action.Task = x,
             Api.Objects.Extension x => action.Extension = x,
             _ => action.Resource = (Resource)o,
         };

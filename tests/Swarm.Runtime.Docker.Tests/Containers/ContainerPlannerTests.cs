@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime.Docker.Containers;
-using ApiTask = Swarm.Api.Objects.Task;
 using EngineHost = Docker.DotNet.Models.HostConfig;
 using EngineParameters = Docker.DotNet.Models.CreateContainerParameters;
 using MountType = Swarm.Api.Mount.Types.Type;
@@ -111,7 +110,7 @@ public class ContainerPlannerTests
     [InlineData(false, "nodeid")]
     public void Plan_SlotZero_IsTheNumberOfAJobOrTheNode(bool isJob, string slot)
     {
-        ApiTask task = Tasks.Of(static s => s.Env.Add("PART={{.Task.Slot}}"), t =>
+        ClusterTask task = Tasks.Of(static s => s.Env.Add("PART={{.Task.Slot}}"), t =>
         {
             t.Slot = 0;
             t.Annotations = isJob ? new Annotations { Labels = { [JobRuns.FirstSlotLabel] = "true" } } : null;
@@ -143,7 +142,7 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_VariableWithSecretAndConfig_HasTheirDataWithoutTheLastLineBreak()
     {
-        ApiTask task = Tasks.Of(static s =>
+        ClusterTask task = Tasks.Of(static s =>
         {
             s.Env.Add("LOGIN={{secret `password`}}@{{config `host`}}:{{.Task.Slot}}");
             s.Secrets.Add(new SecretReference { SecretId = "s1", SecretName = "shop_password", File = new FileTarget { Name = "password" } });
@@ -157,7 +156,7 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_VariableWithBinarySecret_IsRejected()
     {
-        ApiTask task = Tasks.Of(static s =>
+        ClusterTask task = Tasks.Of(static s =>
         {
             s.Env.Add("KEY={{secret `key`}}");
             s.Secrets.Add(new SecretReference { SecretId = "s1", SecretName = "key", File = new FileTarget { Name = "key" } });
@@ -280,7 +279,7 @@ public class ContainerPlannerTests
     [Fact]
     public void Plan_Mounts_UseTheEnginesFields()
     {
-        ApiTask task = Tasks.Of(static s => s.Mounts.Add(
+        ClusterTask task = Tasks.Of(static s => s.Mounts.Add(
         [
             new Api.Mount { Type = MountType.Bind, Source = "/s", Target = "/b", Readonly = true },
             new Api.Mount { Type = MountType.Volume, Source = "v", Target = "/v", VolumeOptions = new Api.Mount.Types.VolumeOptions { Nocopy = true } },
@@ -351,7 +350,7 @@ public class ContainerPlannerTests
             StringComparison.Ordinal);
 
     // The second mount is read-only.
-    private static ApiTask WithClusterVolumes(params string[] ids) => Tasks.Of(
+    private static ClusterTask WithClusterVolumes(params string[] ids) => Tasks.Of(
         s => s.Mounts.AddRange(ids.Select(static (_, i) =>
             new Api.Mount { Type = MountType.Cluster, Source = $"data-{i}", Target = $"/{i}", Readonly = i == 1 })),
         t => t.Volumes.AddRange(ids.Select(static (id, i) => new VolumeAttachment { Id = id, Source = $"data-{i}", Target = $"/{i}" })));
@@ -384,7 +383,7 @@ public class ContainerPlannerTests
     public void Plan_SameTask_GivesTheSamePlanAndLeavesTheTaskAlone() =>
         Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 5].Array[0, 4], Gen.Int[24, 52]).Sample(static (names, minor) =>
         {
-            ApiTask task = Tasks.Of(s =>
+            ClusterTask task = Tasks.Of(s =>
             {
                 foreach (string name in names)
                 {

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Tests.Containers;
 
@@ -12,9 +11,9 @@ internal static class Tasks
 {
     public const string Directory = "/run/of-the-node";
 
-    public static ApiTask Of(Action<ContainerSpec>? with = null, Action<ApiTask>? and = null)
+    public static ClusterTask Of(Action<ContainerSpec>? with = null, Action<ClusterTask>? and = null)
     {
-        var task = new ApiTask
+        var task = new ClusterTask
         {
             Id = "taskid", ServiceId = "serviceid", NodeId = "nodeid", Slot = 3,
             ServiceAnnotations = new Annotations { Name = "web", Labels = { ["tier"] = "front" } },
@@ -25,7 +24,7 @@ internal static class Tasks
         return task;
     }
 
-    public static ContainerPlan Plan(ApiTask task, string engine = "1.47", string? directory = Directory, ITaskDependencies? dependencies = null) =>
+    public static ContainerPlan Plan(ClusterTask task, string engine = "1.47", string? directory = Directory, ITaskDependencies? dependencies = null) =>
         ContainerPlanner.Plan(task, new ContainerPlanContext(
             "owner", EngineApiVersion.Parse(engine), directory, dependencies ?? new Dependencies())
         {
@@ -33,7 +32,7 @@ internal static class Tasks
             IsDevice = static path => path.StartsWith("/volumes/disk", StringComparison.Ordinal),
         });
 
-    public static TaskControllerException Rejection(ApiTask task, string engine = "1.47", string? directory = Directory) =>
+    public static TaskControllerException Rejection(ClusterTask task, string engine = "1.47", string? directory = Directory) =>
         Assert.Throws<TaskControllerException>(() => Plan(task, engine, directory));
 
     private static NodeDescription Node { get; } =

@@ -4,14 +4,13 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
-using ApiTask = Swarm.Api.Objects.Task;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Runtime.Docker.Tests.Containers;
 
 public class VersionGatesTests
 {
-    private static readonly Dictionary<string, Func<ApiTask>> _users = new(StringComparer.Ordinal)
+    private static readonly Dictionary<string, Func<ClusterTask>> _users = new(StringComparer.Ordinal)
     {
         ["an init process (init)"] = () => Tasks.Of(static s => s.Init = true),
         ["labels of a volume"] = () => Volume(static o => o.Labels["a"] = "b"),
@@ -49,7 +48,7 @@ public class VersionGatesTests
         {
             for (int minor = 24; minor <= 52; minor++)
             {
-                ApiTask task = _users[gate.Feature]();
+                ClusterTask task = _users[gate.Feature]();
                 if (minor >= gate.Since.Minor)
                 {
                     Assert.NotNull(Tasks.Plan(task, $"1.{minor}"));
@@ -83,9 +82,9 @@ public class VersionGatesTests
     public void EngineApiVersion_OfSomethingElse_IsRejected(string text) =>
         Assert.Throws<FormatException>(() => EngineApiVersion.Parse(text));
 
-    private static ApiTask Health(HealthConfig health) => Tasks.Of(spec => spec.Healthcheck = health);
+    private static ClusterTask Health(HealthConfig health) => Tasks.Of(spec => spec.Healthcheck = health);
 
-    private static ApiTask Bind(Action<Api.Mount.Types.BindOptions> with)
+    private static ClusterTask Bind(Action<Api.Mount.Types.BindOptions> with)
     {
         var options = new Api.Mount.Types.BindOptions();
         with(options);
@@ -93,7 +92,7 @@ public class VersionGatesTests
             new Api.Mount { Type = MountType.Bind, Source = "/s", Target = "/t", Readonly = true, BindOptions = options }));
     }
 
-    private static ApiTask Volume(Action<Api.Mount.Types.VolumeOptions> with)
+    private static ClusterTask Volume(Action<Api.Mount.Types.VolumeOptions> with)
     {
         var options = new Api.Mount.Types.VolumeOptions();
         with(options);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
@@ -9,11 +9,11 @@ internal static class OneContainer
 {
     public const string Id = "c1";
 
-    public static ApiTask Task(Action<Api.ContainerSpec>? change = null)
+    public static ClusterTask Task(Action<Api.ContainerSpec>? change = null)
     {
         var spec = new Api.ContainerSpec { Image = "busybox" };
         change?.Invoke(spec);
-        return new ApiTask
+        return new ClusterTask
         {
             Id = "task1", NodeId = "node", ServiceId = "service1", Slot = 1, ServiceAnnotations = new Api.Annotations { Name = "web" },
             Spec = new Api.TaskSpec { Container = spec },
@@ -41,6 +41,6 @@ internal static class OneContainer
         FinishedAt = "2026-01-01T00:00:01Z",
     };
 
-    public static ITaskController ControllerOf(DockerExecutor executor, ApiTask task) =>
+    public static ITaskController ControllerOf(DockerExecutor executor, ClusterTask task) =>
         executor.CreateController(task, NoTaskDependencies.Instance);
 }

@@ -2,7 +2,6 @@
 using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 
@@ -41,7 +40,7 @@ internal sealed class ClusterNetworks(params ContainerNetwork[] networks) : ITas
     };
 
     /// <summary>Adds the networks to a task, as managers do.</summary>
-    public static ApiTask Join(ApiTask task, params ContainerNetwork[] joined)
+    public static ClusterTask Join(ClusterTask task, params ContainerNetwork[] joined)
     {
         task.Networks.AddRange(joined.Select(static n => new NetworkAttachment
         {
@@ -62,13 +61,13 @@ internal sealed class ClusterNetworks(params ContainerNetwork[] networks) : ITas
 
     public Config? GetConfig(string id) => null;
 
-    public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(null);
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<ContainerNetwork>>([.. networks.Where(n => task.Networks.Any(t => t.Network.Id == n.Id))]);
 
-    public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default)
+    public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         DrainedTasks.Add(task.Id);
         return Task.CompletedTask;

@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Engine;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Docker.Tests.Engine;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 
@@ -211,7 +210,7 @@ public class EngineNetworkSyncTests
     {
         await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        var task = new ApiTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } } };
+        var task = new ClusterTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec { ContainerId = "c" } } };
         Assert.True(executor.CanRun(task));
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
 
@@ -231,7 +230,7 @@ public class EngineNetworkSyncTests
         engine.Add("back", "node", "back-id", "e1");
         await using var fake = new FakeEngine(engine.AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        var task = new ApiTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() } };
+        var task = new ClusterTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() } };
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         var source = (IContainerStatusSource)controller;
         Assert.Null(await source.GetContainerStatusAsync(Cancel));
@@ -263,7 +262,7 @@ public class EngineNetworkSyncTests
             await engine.AnswerAsync(call);
         });
         await using var executor = new DockerExecutor(fake.Options());
-        var task = new ApiTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() } };
+        var task = new ClusterTask { Id = "t", Spec = new TaskSpec { Attachment = new NetworkAttachmentSpec() } };
         await using ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         ((ITaskStatusNotifier)controller).StatusChanged += (_, _) => reported.TrySetResult();

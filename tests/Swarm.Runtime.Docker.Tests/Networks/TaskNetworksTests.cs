@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Networks;
 using Swarm.Runtime.Docker.Tests.Engine;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Tests.Networks;
 
@@ -43,7 +42,7 @@ public class TaskNetworksTests
         {
             EndpointOptions = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["id"] = "task1" },
         };
-        ApiTask task = ClusterNetworks.Join(OneContainer.Task(), back);
+        ClusterTask task = ClusterNetworks.Join(OneContainer.Task(), back);
         task.Networks[0].DriverAttachmentOpts["mode"] = "fast";
         task.Networks[0].DriverAttachmentOpts["id"] = "task2";
         await using ITaskController controller = executor.CreateController(task, new ClusterNetworks(back));
@@ -60,9 +59,9 @@ public class TaskNetworksTests
         var engine = new EngineWithNetworks();
         await using var fake = new FakeEngine(engine.AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        ApiTask[] tasks = [.. Enumerable.Range(1, 8).Select(static i =>
+        ClusterTask[] tasks = [.. Enumerable.Range(1, 8).Select(static i =>
         {
-            ApiTask task = ClusterNetworks.Join(OneContainer.Task(), _back);
+            ClusterTask task = ClusterNetworks.Join(OneContainer.Task(), _back);
             task.Id = $"task{i}";
             return task;
         })];
@@ -80,7 +79,7 @@ public class TaskNetworksTests
     public async Task Prepare_NetworkOfTheNode_IsOnlyNamed()
     {
         await using var fake = new FakeEngine(new EngineWithNetworks().AnswerAsync);
-        ApiTask task = OneContainer.Task();
+        ClusterTask task = OneContainer.Task();
         task.Networks.Add(new NetworkAttachment
         {
             Network = new Network
@@ -104,7 +103,7 @@ public class TaskNetworksTests
         engine.Add("users");
         await using var fake = new FakeEngine(engine.AnswerAsync);
         await using var executor = new DockerExecutor(fake.Options());
-        ApiTask task = OneContainer.Task();
+        ClusterTask task = OneContainer.Task();
         task.ServiceAnnotations = new Annotations { Name = "shop_web" };
         task.Networks.Add(new NetworkAttachment
         {
@@ -173,7 +172,7 @@ public class TaskNetworksTests
     public void IsOnThisMachine_Endpoint_IsRecognized(string endpoint, bool expected) =>
         Assert.Equal(expected, EngineNetworks.IsOnThisMachine(new Uri(endpoint)));
 
-    private static async Task PrepareAsync(FakeEngine fake, ApiTask task)
+    private static async Task PrepareAsync(FakeEngine fake, ClusterTask task)
     {
         await using var executor = new DockerExecutor(fake.Options());
         await using ITaskController controller = executor.CreateController(task, new ClusterNetworks(_back, _front));

@@ -2,7 +2,6 @@
 using System.Text.Json;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Tests.Engine;
 
@@ -38,8 +37,8 @@ public sealed class EndedTasksTests : IAsyncDisposable
     {
         _runs = true;
         await using var executor = new DockerExecutor(_fake.Options());
-        ApiTask ended = OneContainer.Task();
-        ended.Status = new Api.Objects.TaskStatus { State = TaskState.Failed };
+        ClusterTask ended = OneContainer.Task();
+        ended.Status = new ClusterTaskStatus { State = TaskState.Failed };
         await using ITaskController controller = OneContainer.ControllerOf(executor, ended);
 
         await executor.ConfigureAsync(new Node { Id = "node" }, Cancel);

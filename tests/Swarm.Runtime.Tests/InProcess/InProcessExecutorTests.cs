@@ -7,7 +7,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Tests;
 
@@ -216,7 +215,7 @@ public sealed class InProcessExecutorTests
         var broken = new Any { TypeUrl = Any.Pack(new InProcessSpec()).TypeUrl, Value = ByteString.CopyFrom(0xff, 0xff) };
         foreach (Any? payload in new[] { null, wrong, broken })
         {
-            ApiTask task = RuntimeTestTasks.WithPayload("inproc", payload);
+            ClusterTask task = RuntimeTestTasks.WithPayload("inproc", payload);
             ITaskController controller = _executor.CreateController(task, NoTaskDependencies.Instance);
             Assert.Contains("InProcessSpec", Error(Run(controller.PrepareAsync))?.Message);
         }
@@ -233,7 +232,7 @@ public sealed class InProcessExecutorTests
     [Fact]
     public void Prepare_SecretNotHere_IsTemporary()
     {
-        ApiTask task = RuntimeTestTasks.InProcess("forever");
+        ClusterTask task = RuntimeTestTasks.InProcess("forever");
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "sec", ResourceType = ResourceType.Secret });
         ITaskController controller = _executor.CreateController(task, NoTaskDependencies.Instance);
         Assert.Equal(TaskControllerErrorKind.Temporary, Kind(Run(controller.PrepareAsync)));
@@ -249,7 +248,7 @@ public sealed class InProcessExecutorTests
             paths = [context.GetVolumePath("Data"), context.GetVolumePath("group:notes"), context.GetVolumePath("other")];
             return Task.CompletedTask;
         });
-        ApiTask task = RuntimeTestTasks.InProcess("files").WithSelectedVolumes(
+        ClusterTask task = RuntimeTestTasks.InProcess("files").WithSelectedVolumes(
             [new VolumeAttachment { Id = "v1", Source = "data" }, new VolumeAttachment { Id = "v2", Source = "group:notes" }]);
         ITaskController controller = _executor.CreateController(task, new Volumes());
 
@@ -347,7 +346,7 @@ public sealed class InProcessExecutorTests
 
     private ITaskController Started(string work, string? argument = null, string id = "t1")
     {
-        ApiTask task = RuntimeTestTasks.InProcess(work, id, argument is null ? [] : [argument]);
+        ClusterTask task = RuntimeTestTasks.InProcess(work, id, argument is null ? [] : [argument]);
         ITaskController controller = _executor.CreateController(task, NoTaskDependencies.Instance);
         Assert.True(Run(controller.PrepareAsync).IsCompletedSuccessfully);
         Assert.True(Run(controller.StartAsync).IsCompletedSuccessfully);

@@ -7,7 +7,6 @@ using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Tests;
 
@@ -135,7 +134,7 @@ public sealed class InProcessWorkTests
     private InProcessExecutor Executor() => new(_loop);
 
     private static ITaskController Create(InProcessExecutor executor, InProcessSpec spec, string id = "t1") => executor.CreateController(
-        new ApiTask { Id = id, Spec = new TaskSpec { Generic = InProcessExecutor.Pack(spec) } }, NoTaskDependencies.Instance);
+        new ClusterTask { Id = id, Spec = new TaskSpec { Generic = InProcessExecutor.Pack(spec) } }, NoTaskDependencies.Instance);
 
     private ITaskController Started(InProcessExecutor executor, InProcessSpec spec, string id = "t1")
     {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Tests;
 
@@ -69,8 +69,8 @@ public sealed class NodeDescriptionsTests
     [Fact]
     public void NameOf_EachRuntime_NamesItsExecutor()
     {
-        Assert.Equal("docker", RuntimePlugins.NameOf(new ApiTask { Spec = new TaskSpec { Container = new ContainerSpec() } }));
+        Assert.Equal("docker", RuntimePlugins.NameOf(new ClusterTask { Spec = new TaskSpec { Container = new ContainerSpec() } }));
         Assert.Equal("process", RuntimePlugins.NameOf(RuntimeTestTasks.WithPayload("process", null)));
-        Assert.Equal("", RuntimePlugins.NameOf(new ApiTask()));
+        Assert.Equal("", RuntimePlugins.NameOf(new ClusterTask()));
     }
 }

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -76,7 +75,7 @@ public sealed class BadInputTests : IAsyncDisposable
         foreach (Any? payload in new[] { null, Any.Pack(new InProcessSpec()), broken })
         {
             var generic = new GenericRuntimeSpec { Kind = "process", Payload = payload };
-            var task = new ApiTask { Id = "t1", Spec = new TaskSpec { Generic = generic } };
+            var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Generic = generic } };
             ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
             Assert.Contains("ProcessSpec", (await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync())).Message);
         }
@@ -88,7 +87,7 @@ public sealed class BadInputTests : IAsyncDisposable
     [InlineData(-1L, 0L, "limits of memory and cpu must not be negative")]
     public async Task Prepare_LimitsThatCannotBeKept_AreRejected(long memory, long cpu, string reason)
     {
-        ApiTask task = _fixture.Task(ExecutorFixture.Shell("exit 0"));
+        ClusterTask task = _fixture.Task(ExecutorFixture.Shell("exit 0"));
         task.Spec.Resources = new ResourceRequirements { Limits = new Resources { MemoryBytes = memory, NanoCpus = cpu } };
         ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
         Assert.StartsWith(reason, (await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync())).Message);
@@ -107,7 +106,7 @@ public sealed class BadInputTests : IAsyncDisposable
     [Fact]
     public void CreateController_OtherRuntime_IsRejected()
     {
-        var task = new ApiTask { Id = "t1", Spec = new TaskSpec { Container = new ContainerSpec() } };
+        var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Container = new ContainerSpec() } };
         Assert.False(_fixture.Executor.CanRun(task));
         var error = Assert.Throws<SwarmException>(() => _fixture.Executor.CreateController(task, NoTaskDependencies.Instance));
         Assert.Equal("task t1 needs runtime 'docker', not 'process'", error.Message);

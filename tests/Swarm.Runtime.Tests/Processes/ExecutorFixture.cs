@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -52,10 +51,10 @@ internal sealed class ExecutorFixture : IAsyncDisposable
 
     public static ProcessSpec Shell(string script) => new() { Command = "/bin/sh", Args = { "-c", script } };
 
-    public ApiTask Task(ProcessSpec spec, string id = "t1")
+    public ClusterTask Task(ProcessSpec spec, string id = "t1")
     {
         _ids.Add(id);
-        return new ApiTask
+        return new ClusterTask
         {
             Id = id, ServiceId = "s1", Slot = 3, NodeId = "n1",
             ServiceAnnotations = new Annotations { Name = "web" },

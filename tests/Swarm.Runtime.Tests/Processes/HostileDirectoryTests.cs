@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -33,7 +32,7 @@ public sealed class HostileDirectoryTests : IDisposable
         var options = new ProcessExecutorOptions { StateDirectory = _root, SecretsDirectory = Path.Combine(_root, "secrets") };
         var dependencies = new DependencyFiles(options);
         string place = dependencies.DirectoryOf(directory);
-        var task = new ApiTask { Spec = new TaskSpec() };
+        var task = new ClusterTask { Spec = new TaskSpec() };
         task.Spec.Generic = new GenericRuntimeSpec();
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         string[] own = [directory.Work, DependencyFiles.Secrets(place)];

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using static Swarm.Runtime.Process.Tests.ExecutorFixture;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -135,7 +134,7 @@ public sealed class HostileTests : IAsyncDisposable
     [Fact]
     public async Task Start_SecretsLostAfterReboot_AreWrittenFirst()
     {
-        ApiTask task = _fixture.Task(Shell("cat $SWARM_SECRETS_DIR/password"));
+        ClusterTask task = _fixture.Task(Shell("cat $SWARM_SECRETS_DIR/password"));
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         ITaskController controller = _fixture.Executor.CreateController(task, new OneSecret());
         await controller.PrepareAsync();

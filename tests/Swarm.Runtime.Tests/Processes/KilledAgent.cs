@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -90,7 +89,7 @@ internal static class KilledAgent
     private static void Die(ProcessExecutorOptions options, Point point)
     {
         var executor = new ProcessExecutor(options);
-        var task = new ApiTask { Id = "t1", Spec = new TaskSpec { Generic = ProcessExecutor.Pack(CountedSpec(options.StateDirectory)) } };
+        var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Generic = ProcessExecutor.Pack(CountedSpec(options.StateDirectory)) } };
         ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         controller.PrepareAsync().GetAwaiter().GetResult();
         var directory = new TaskDirectory(Path.Combine(options.StateDirectory, "tasks"), "t1");
@@ -131,7 +130,7 @@ internal static class KilledAgent
         }
 
         var executor = new ProcessExecutor(options);
-        var task = new ApiTask { Id = "t1", Spec = new TaskSpec { Generic = ProcessExecutor.Pack(Spec) } };
+        var task = new ClusterTask { Id = "t1", Spec = new TaskSpec { Generic = ProcessExecutor.Pack(Spec) } };
         ITaskController controller = executor.CreateController(task, NoTaskDependencies.Instance);
         controller.PrepareAsync().GetAwaiter().GetResult();
         controller.StartAsync().GetAwaiter().GetResult();

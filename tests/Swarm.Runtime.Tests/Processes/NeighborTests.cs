@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Unix;
 using static Swarm.Runtime.Process.Tests.ExecutorFixture;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -132,7 +131,7 @@ public sealed class NeighborTests : IAsyncDisposable
 
     private ITaskController Create(string service, string script)
     {
-        ApiTask task = _fixture.Task(Shell(script), service);
+        ClusterTask task = _fixture.Task(Shell(script), service);
         task.ServiceAnnotations.Name = service;
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         return _fixture.Executor.CreateController(task, new OneSecret());
@@ -140,7 +139,7 @@ public sealed class NeighborTests : IAsyncDisposable
 
     private async Task<string[]> OutputAsync(string id, string service, string script)
     {
-        ApiTask task = _fixture.Task(Shell(script), id);
+        ClusterTask task = _fixture.Task(Shell(script), id);
         task.ServiceAnnotations.Name = service;
         ITaskController controller = _fixture.Executor.CreateController(task, NoTaskDependencies.Instance);
         await controller.PrepareAsync();

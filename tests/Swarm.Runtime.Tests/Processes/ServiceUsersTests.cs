@@ -2,8 +2,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -120,7 +120,7 @@ public sealed class ServiceUsersTests : IDisposable
             "belong to different users", Assert.Throws<TaskControllerException>(() => users.Reserve(Task("t6", "db"), [volumes[0], volumes[2]])).Message);
     }
 
-    private static ApiTask Task(string id, string service) =>
+    private static ClusterTask Task(string id, string service) =>
         new() { Id = id, ServiceAnnotations = new Annotations { Name = service }, Spec = new TaskSpec() };
 
     private ServiceUsers Create() => new(_tasks, NullLogger.Instance);

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using static Swarm.Runtime.Process.Tests.ExecutorFixture;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -129,7 +128,7 @@ public sealed class TaskNetworkTests : IAsyncLifetime
 
         public Config? GetConfig(string id) => null;
 
-        public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default)
+        public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default)
         {
             Calls++;
             return Namespace is null
@@ -137,10 +136,10 @@ public sealed class TaskNetworkTests : IAsyncLifetime
                 : Task.FromResult<TaskNamespace?>(Namespace);
         }
 
-        public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+        public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
             Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
-        public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
+        public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
         public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default) => Task.CompletedTask;
     }

@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -16,7 +15,7 @@ public sealed class TemplateTests
         await fixture.Executor.ConfigureAsync(new Node { Id = "n1", Description = new NodeDescription { Hostname = "named" } });
         ProcessSpec spec = ExecutorFixture.Shell("echo \"$WHERE {{.Task.Slot}}\"; cat \"$SWARM_CONFIGS_DIR/c\"");
         spec.Env.Add("WHERE={{.Service.Name}}.{{.Task.Slot}} on {{.Node.Hostname}} ({{.Node.Platform.OS}})");
-        ApiTask task = fixture.Task(spec);
+        ClusterTask task = fixture.Task(spec);
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "c1", ResourceType = ResourceType.Config });
         ITaskController controller = fixture.Executor.CreateController(task, new OneConfig("slot {{.Task.Slot}}, {{env `A`}}{{config `c`}}"));
 
@@ -35,7 +34,7 @@ public sealed class TemplateTests
         await using var fixture = new ExecutorFixture();
         ProcessSpec spec = ExecutorFixture.Shell("echo \"$GREETING\"");
         spec.Env.Add("GREETING={{config `c`}}!");
-        ApiTask task = fixture.Task(spec);
+        ClusterTask task = fixture.Task(spec);
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "c1", ResourceType = ResourceType.Config });
         ITaskController controller = fixture.Executor.CreateController(task, new OneConfig("hello from {{.Task.Slot}}\n"));
 
@@ -66,7 +65,7 @@ public sealed class TemplateTests
     public async Task Task_WithReservedResources_GetsTheirNames()
     {
         await using var fixture = new ExecutorFixture();
-        ApiTask task = fixture.Task(ExecutorFixture.Shell("echo \"$DOCKER_RESOURCE_GPU $DOCKER_RESOURCE_LICENSE\""));
+        ClusterTask task = fixture.Task(ExecutorFixture.Shell("echo \"$DOCKER_RESOURCE_GPU $DOCKER_RESOURCE_LICENSE\""));
         task.AssignedGenericResources.Add(
         [
             new GenericResource { NamedResourceSpec = new NamedGenericResource { Kind = "gpu", Value = "/dev/a" } },

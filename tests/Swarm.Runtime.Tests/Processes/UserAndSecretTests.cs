@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Unix;
 using static Swarm.Runtime.Process.Tests.ExecutorFixture;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -111,7 +110,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
         await _fixture.RestartAsync();
         ProcessSpec spec = Shell("exit 0");
         spec.User = LibC.IsRoot ? "nobody" : "";
-        ApiTask task = _fixture.Task(spec);
+        ClusterTask task = _fixture.Task(spec);
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         ITaskController controller = _fixture.Executor.CreateController(task, new Dependencies("password"));
         if (!LibC.IsRoot)
@@ -149,7 +148,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
             + "stat -c '%a %U' $SWARM_SECRETS_DIR $SWARM_SECRETS_DIR/*");
         string user = LibC.IsRoot ? "nobody" : Environment.UserName;
         spec.User = LibC.IsRoot ? user : "";
-        ApiTask task = _fixture.Task(spec);
+        ClusterTask task = _fixture.Task(spec);
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id2", ResourceType = ResourceType.Config });
         ITaskController controller = _fixture.Executor.CreateController(task, new Dependencies("password"));
@@ -168,7 +167,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     [Fact]
     public async Task Prepare_SecretNotOnTheNode_IsTemporaryAndLeavesNothing()
     {
-        ApiTask task = _fixture.Task(Shell("exit 0"));
+        ClusterTask task = _fixture.Task(Shell("exit 0"));
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "absent", ResourceType = ResourceType.Secret });
         ITaskController controller = _fixture.Executor.CreateController(task, new Dependencies("password"));
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());
@@ -181,7 +180,7 @@ public sealed class UserAndSecretTests : IAsyncDisposable
     [InlineData("..")]
     public async Task Prepare_SecretWhoseNameIsNoFileName_IsRejected(string name)
     {
-        ApiTask task = _fixture.Task(Shell("exit 0"));
+        ClusterTask task = _fixture.Task(Shell("exit 0"));
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "id1", ResourceType = ResourceType.Secret });
         ITaskController controller = _fixture.Executor.CreateController(task, new Dependencies(name));
         var error = await Assert.ThrowsAsync<TaskControllerException>(() => controller.PrepareAsync());

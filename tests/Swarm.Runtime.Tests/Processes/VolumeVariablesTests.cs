@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process.Tests;
 
@@ -36,7 +35,7 @@ public sealed class VolumeVariablesTests : IAsyncDisposable
 
     private ITaskController Create(params (string Id, string Source)[] volumes)
     {
-        ApiTask task = _fixture.Task(ExecutorFixture.Shell("echo $SWARM_VOLUME_MY_DATA $SWARM_VOLUME_NOTES"))
+        ClusterTask task = _fixture.Task(ExecutorFixture.Shell("echo $SWARM_VOLUME_MY_DATA $SWARM_VOLUME_NOTES"))
             .WithSelectedVolumes([.. volumes.Select(static v => new VolumeAttachment { Id = v.Id, Source = v.Source })]);
         return _fixture.Executor.CreateController(task, new Volumes());
     }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -35,7 +34,7 @@ public sealed class FilterTests
     public void Resource_ByWhatIsFree_PassesWhatFits(long cpus, long memory, bool passes)
     {
         Node node = Make.Node("n", cpus: 10, memory: 200);
-        ApiTask held = Make.On("n", "held", with: Make.Reserving(6, 100));
+        ClusterTask held = Make.On("n", "held", with: Make.Reserving(6, 100));
         Assert.Equal(passes, Passes(new ResourceFilter(), Make.Pending("t", with: Make.Reserving(cpus, memory)), node, held));
     }
 
@@ -43,7 +42,7 @@ public sealed class FilterTests
     public void Resource_ManyHugeReservations_DoNotWrapAround()
     {
         Node node = Make.Node("n", cpus: long.MaxValue);
-        ApiTask[] held = [.. Enumerable.Range(0, 3).Select(i => Make.On("n", "h" + i, with: Make.Reserving(long.MaxValue)))];
+        ClusterTask[] held = [.. Enumerable.Range(0, 3).Select(i => Make.On("n", "h" + i, with: Make.Reserving(long.MaxValue)))];
         Assert.False(Passes(new ResourceFilter(), Make.Pending("t", with: Make.Reserving(1)), node, held));
     }
 
@@ -57,7 +56,7 @@ public sealed class FilterTests
     {
         Node node = Make.Node("n", with: n => n.Description.Resources.Generic.AddRange(
             [Make.Named("gpu", "a"), Make.Named("gpu", "b"), Make.Discrete("ssd", 3)]));
-        ApiTask held = Make.On("n", "held", with: t =>
+        ClusterTask held = Make.On("n", "held", with: t =>
             t.AssignedGenericResources.AddRange([Make.Named("gpu", "b"), Make.Discrete("ssd", 1)]));
         Assert.Equal(passes, Passes(new ResourceFilter(), Make.Pending("t", with: Make.Reserving(0, 0, (kind, count))), node, held));
     }
@@ -79,7 +78,7 @@ public sealed class FilterTests
     [InlineData("ceph", false)]
     public void Plugin_VolumeDriver_MustBeListed(string driver, bool passes)
     {
-        ApiTask task = Make.Pending("t", with: t => t.Spec.Container.Mounts.Add(new Mount
+        ClusterTask task = Make.Pending("t", with: t => t.Spec.Container.Mounts.Add(new Mount
         {
             Type = Mount.Types.Type.Volume,
             VolumeOptions = new Mount.Types.VolumeOptions { DriverConfig = new Driver { Name = driver } },
@@ -93,7 +92,7 @@ public sealed class FilterTests
     [InlineData("weave", false)]
     public void Plugin_NetworkDriver_MustBeListed(string driver, bool passes)
     {
-        ApiTask task = Make.Pending("t", with: t => t.Networks.Add(new NetworkAttachment
+        ClusterTask task = Make.Pending("t", with: t => t.Networks.Add(new NetworkAttachment
         {
             Network = new Network { DriverState = new Driver { Name = driver } },
         }));
@@ -104,7 +103,7 @@ public sealed class FilterTests
     public void Plugin_SeveralNetworksWithOneDriver_AreExplainedOnce()
     {
         var attachment = new NetworkAttachment { Network = new Network { DriverState = new Driver { Name = "overlay" } } };
-        ApiTask task = Make.Pending("t", with: t => t.Networks.AddRange([attachment, attachment]));
+        ClusterTask task = Make.Pending("t", with: t => t.Networks.AddRange([attachment, attachment]));
 
         Assert.Equal(
             "missing plugin on 1 node: no network driver overlay or no executor for runtime docker", Explain(new PluginFilter(), 1, task));
@@ -117,7 +116,7 @@ public sealed class FilterTests
     [InlineData("none", "Log/journald", true)]
     public void Plugin_LogDriver_MustBeListedWhereTheNodeListsAny(string driver, string plugin, bool passes)
     {
-        ApiTask task = Make.Pending("t", with: t => t.Spec.LogDriver = new Driver { Name = driver });
+        ClusterTask task = Make.Pending("t", with: t => t.Spec.LogDriver = new Driver { Name = driver });
         Assert.Equal(passes, Passes(new PluginFilter(), task, WithPlugins(plugin)));
     }
 
@@ -129,7 +128,7 @@ public sealed class FilterTests
     public void Plugin_Runtime_ANodeThatListsNoneTakesContainersOnly(string plugins, bool container, bool process)
     {
         Node node = WithPlugins(plugins.Split(' ', StringSplitOptions.RemoveEmptyEntries));
-        ApiTask generic = Make.Pending("t", with: t => t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" });
+        ClusterTask generic = Make.Pending("t", with: t => t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" });
         Assert.Equal(container, Passes(new PluginFilter(), Make.Pending("t"), node));
         Assert.Equal(process, Passes(new PluginFilter(), generic, node));
     }
@@ -137,9 +136,9 @@ public sealed class FilterTests
     [Fact]
     public void Plugin_Explain_NamesWhatTheTaskNeeds()
     {
-        ApiTask process = Make.Pending("t", with: t => t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" });
+        ClusterTask process = Make.Pending("t", with: t => t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" });
         Assert.Equal("missing plugin on 2 nodes: no executor for runtime process", Explain(new PluginFilter(), 2, process));
-        ApiTask container = Make.Pending("t", with: t =>
+        ClusterTask container = Make.Pending("t", with: t =>
         {
             t.Spec.Container.Mounts.Add(new Mount
             {
@@ -157,7 +156,7 @@ public sealed class FilterTests
     public void Plugin_NodeWithoutDescription_TakesContainersOnly()
     {
         Node node = Make.Node("n", with: n => n.Description = null);
-        ApiTask generic = Make.Pending("t", with: t => t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" });
+        ClusterTask generic = Make.Pending("t", with: t => t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" });
         Assert.True(Passes(new PluginFilter(), Make.Pending("t"), node));
         Assert.False(Passes(new PluginFilter(), generic, node));
     }
@@ -178,7 +177,7 @@ public sealed class FilterTests
     [InlineData("linux", "arm64", false)]
     public void Platform_AnyEntryMayFit(string os, string architecture, bool passes)
     {
-        ApiTask task = Make.Pending("t", with: t => t.Spec.Placement.Platforms.AddRange(
+        ClusterTask task = Make.Pending("t", with: t => t.Spec.Placement.Platforms.AddRange(
             [new Platform { Os = "plan9" }, new Platform { Os = os, Architecture = architecture }]));
         Assert.Equal(passes, Passes(new PlatformFilter(), task, Make.Node("n")));
         Assert.False(Passes(new PlatformFilter(), task, Make.Node("n", with: n => n.Description.Platform = null)));
@@ -191,7 +190,7 @@ public sealed class FilterTests
     [InlineData(0, PortConfig.Types.Protocol.Tcp, true)]
     public void HostPort_ProtocolAndPortMustBeFree(uint port, PortConfig.Types.Protocol protocol, bool passes)
     {
-        ApiTask stopping = Make.On("n", "held", with: t =>
+        ClusterTask stopping = Make.On("n", "held", with: t =>
         {
             Make.Publishing(80)(t);
             t.DesiredState = TaskState.Shutdown;
@@ -203,7 +202,7 @@ public sealed class FilterTests
     [Fact]
     public void HostPort_OfATaskThatIsAllocated_IsWhatItWasGiven()
     {
-        static Action<ApiTask> Given(uint port) => t =>
+        static Action<ClusterTask> Given(uint port) => t =>
         {
             Make.Publishing(80)(t);
             t.Endpoint.Ports.Add(t.Endpoint.Spec.Ports.Select(p => p.WithPublishedPort(port)));
@@ -219,12 +218,12 @@ public sealed class FilterTests
     [InlineData(3, true)]
     public void MaxReplicas_CountsActiveTasksOfTheService(ulong max, bool passes)
     {
-        ApiTask[] held =
+        ClusterTask[] held =
         [
             Make.On("n", "a"), Make.On("n", "b"), Make.On("n", "other", "db"), Make.On("n", "done", state: TaskState.Complete),
             Make.On("n", "leaving", with: t => t.DesiredState = TaskState.Shutdown),
         ];
-        ApiTask task = Make.Pending("t", with: t => t.Spec.Placement.MaxReplicas = max);
+        ClusterTask task = Make.Pending("t", with: t => t.Spec.Placement.MaxReplicas = max);
         Assert.Equal(passes, Passes(new MaxReplicasFilter(), task, Make.Node("n"), held));
     }
 
@@ -248,7 +247,7 @@ public sealed class FilterTests
     [Fact]
     public void Explain_EachFilterAlone_HasItsOwnTextAndCode()
     {
-        ApiTask task = Make.Pending("t", with: t =>
+        ClusterTask task = Make.Pending("t", with: t =>
         {
             Make.Reserving(9)(t);
             Make.Constrained("node.role==manager")(t);
@@ -290,13 +289,13 @@ public sealed class FilterTests
     private static Node WithPlugins(params string[] plugins) => Make.Node("n", with: n => n.Description.Engine.Plugins.AddRange(
         plugins.Select(p => new PluginDescription { Type = p.Split('/')[0], Name = p.Split('/')[1] })));
 
-    private static string Explain(IFilterPlugin filter, int nodes, ApiTask? task = null, string reason = "missing plugin") =>
+    private static string Explain(IFilterPlugin filter, int nodes, ClusterTask? task = null, string reason = "missing plugin") =>
         filter.Explain(new PlacementContext(task ?? Make.Pending("t")), reason, nodes);
 
-    private static bool Passes(IFilterPlugin filter, ApiTask task, Node node, params ApiTask[] held)
+    private static bool Passes(IFilterPlugin filter, ClusterTask task, Node node, params ClusterTask[] held)
     {
         NodeSet nodes = Make.Nodes(node);
-        foreach (ApiTask other in held)
+        foreach (ClusterTask other in held)
         {
             nodes.AddOrUpdateTask(other, Make.Now);
         }

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -57,7 +56,7 @@ public sealed class NetworkReachTests
     public void OnlyTheOtherKindIsFree_TheReasonNamesTheNetwork_AndTheTaskRunsAfterTheNetworkIsFree()
     {
         _queue.TaskChanged(Make.On("docker1", "old", "db", with: In("back")), Make.Now);
-        Action<ApiTask> onOurs = task =>
+        Action<ClusterTask> onOurs = task =>
         {
             In("back")(task);
             Make.Constrained("node.hostname==host-ours1")(task);
@@ -79,7 +78,7 @@ public sealed class NetworkReachTests
         _queue.TaskChanged(Make.On("docker1", "old", "db", with: In("back")), Make.Now);
         _queue.TaskChanged(Make.On("ours1", "other", "db", with: In("front")), Make.Now);
 
-        Action<ApiTask> onBoth = task =>
+        Action<ClusterTask> onBoth = task =>
         {
             In("back")(task);
             In("front")(task);
@@ -141,7 +140,7 @@ public sealed class NetworkReachTests
     private static Node Create(string id, string plugin) => Make.Node(id, with: node => node.Description.Engine.Plugins.AddRange(
         new[] { plugin, "Network/overlay", "Network/host" }.Select(static p => new PluginDescription { Type = p.Split('/')[0], Name = p.Split('/')[1] })));
 
-    private static Action<ApiTask> In(string network, bool isIngress = false, string driver = NetworkObjects.Overlay) => task =>
+    private static Action<ClusterTask> In(string network, bool isIngress = false, string driver = NetworkObjects.Overlay) => task =>
         task.Networks.Add(new NetworkAttachment
         {
             Network = new Network
@@ -152,16 +151,16 @@ public sealed class NetworkReachTests
             },
         });
 
-    private static Action<ApiTask> Also(Action<ApiTask> change, string hostname) => task =>
+    private static Action<ClusterTask> Also(Action<ClusterTask> change, string hostname) => task =>
     {
         change(task);
         Make.Constrained($"node.hostname=={hostname}")(task);
     };
 
-    private static ApiTask[] Tasks(int count, Action<ApiTask> with) =>
+    private static ClusterTask[] Tasks(int count, Action<ClusterTask> with) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending($"t{i}", slot: (ulong)i, with: with))];
 
-    private string[] Run(ApiTask[] tasks, PlacementQueue? queue = null)
+    private string[] Run(ClusterTask[] tasks, PlacementQueue? queue = null)
     {
         queue ??= _queue;
         var log = new List<string>();

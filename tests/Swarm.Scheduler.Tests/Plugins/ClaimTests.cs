@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -20,19 +19,19 @@ public sealed class ClaimTests
             _queue.TaskChanged(Make.Pending("t" + i, slot: (ulong)i), Make.Now);
         }
 
-        Dictionary<string, ApiTask> tasks = Run();
+        Dictionary<string, ClusterTask> tasks = Run();
         Assert.Equal([PlacementClaim.Named("seat", "1")], tasks["t1"].AssignedGenericResources);
         Assert.Equal([PlacementClaim.Named("seat", "2")], tasks["t2"].AssignedGenericResources);
         Assert.Equal("no suitable node (all seats are taken on 1 node)", tasks["t3"].Status.Err);
         Assert.Equal("seats=1", PendingReason.Of(tasks["t3"]));
 
         // The task uses its claim until it has stopped.
-        ApiTask stopping = tasks["t1"].Clone();
+        ClusterTask stopping = tasks["t1"].Clone();
         stopping.DesiredState = TaskState.Shutdown;
         _queue.TaskChanged(stopping, Make.Now);
         Assert.Empty(Run());
 
-        ApiTask stopped = stopping.Clone();
+        ClusterTask stopped = stopping.Clone();
         stopped.Status.State = TaskState.Shutdown;
         _queue.TaskChanged(stopped, Make.Now);
         Assert.Equal([PlacementClaim.Named("seat", "1")], Run()["t3"].AssignedGenericResources);
@@ -68,9 +67,9 @@ public sealed class ClaimTests
         Assert.Equal(Make.Discrete("ssd", 2), PlacementClaim.Counted("ssd", 2));
     }
 
-    private Dictionary<string, ApiTask> Run()
+    private Dictionary<string, ClusterTask> Run()
     {
-        var written = new Dictionary<string, ApiTask>();
+        var written = new Dictionary<string, ClusterTask>();
         _queue.Run(Make.Now, decision =>
         {
             written[decision.Task.Id] = decision.Apply(new Timestamp());

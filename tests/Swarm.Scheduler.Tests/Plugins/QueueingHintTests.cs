@@ -2,7 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -86,7 +85,7 @@ public sealed class QueueingHintTests
     private static Resource CreateResource(string name, int seats) =>
         new() { Id = "r", Annotations = new Annotations { Name = name, Labels = { ["seats"] = $"{seats}" } } };
 
-    private static PlacementQueue Queue(IPlacementPlugin plugin, IObjectReader objects, Action<ApiTask>? with = null)
+    private static PlacementQueue Queue(IPlacementPlugin plugin, IObjectReader objects, Action<ClusterTask>? with = null)
     {
         var queue = new PlacementQueue(new PlacementOptions().WithPlugins([plugin])) { Objects = objects };
         queue.NodeChanged(Make.Node("a"));

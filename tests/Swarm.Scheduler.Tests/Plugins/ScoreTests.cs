@@ -3,7 +3,6 @@ using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -15,11 +14,11 @@ public sealed class ScoreTests
         {
             var cluster = new RandomCluster(seed);
             Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
-            Action<ApiTask> oldShape = cluster.Shape();
-            ApiTask[] old = nodeCount == 0 ? [] :
+            Action<ClusterTask> oldShape = cluster.Shape();
+            ClusterTask[] old = nodeCount == 0 ? [] :
                 [.. Enumerable.Range(0, oldCount).Select(_ => cluster.Old(cluster.Pick(nodes).Id, oldShape))];
             NodeSet set = Scored(1 + cluster.Next(12), new TestScore(static _ => 50), nodes);
-            foreach (ApiTask task in old)
+            foreach (ClusterTask task in old)
             {
                 set.AddOrUpdateTask(task, Make.Now);
             }
@@ -27,7 +26,7 @@ public sealed class ScoreTests
             var model = new Model(nodes, old, Make.Now);
             foreach (string service in RandomCluster.Services)
             {
-                List<ApiTask> group = cluster.Group(service, taskCount, cluster.Shape());
+                List<ClusterTask> group = cluster.Group(service, taskCount, cluster.Shape());
                 Assert.Equal(
                     model.Place(group).Select(static line => line.Split(' ')[1]),
                     new TaskPlacer(set).Place(group, Make.Now).Select(static d => d.Failure is null ? d.NodeId : "no"));
@@ -43,13 +42,13 @@ public sealed class ScoreTests
             var cluster = new RandomCluster(seed);
             Node[] nodes = [.. Enumerable.Range(0, nodeCount).Select(i => cluster.Node("n" + i))];
             NodeSet set = Scored(100, new TestScore(static n => ((n.Id[^1] * 37) + (n.ActiveTasks * 11)) % 101), nodes);
-            Action<ApiTask> shape = cluster.Shape();
+            Action<ClusterTask> shape = cluster.Shape();
             for (int i = 0; i < oldCount; i++)
             {
                 set.AddOrUpdateTask(cluster.Old(cluster.Pick(nodes).Id, shape), Make.Now);
             }
 
-            List<ApiTask> group = cluster.Group(cluster.Pick(RandomCluster.Services), taskCount, t =>
+            List<ClusterTask> group = cluster.Group(cluster.Pick(RandomCluster.Services), taskCount, t =>
             {
                 shape(t);
                 t.Spec.Placement.Preferences.Clear();
@@ -130,7 +129,7 @@ public sealed class ScoreTests
     }
 
     /// <summary>Compares all nodes again, without the order that the scheduler keeps.</summary>
-    private static NodeInfo? FindBest(NodeSet set, ApiTask task)
+    private static NodeInfo? FindBest(NodeSet set, ClusterTask task)
     {
         bool isBinPacked = PlacementLabels.IsBinPacked(task);
         var plugins = new PluginSet(set.Options.Plugins);
@@ -145,7 +144,7 @@ public sealed class ScoreTests
             .FirstOrDefault();
     }
 
-    private static IEnumerable<string> Place(NodeSet set, int count, Action<ApiTask>? with = null) => new TaskPlacer(set)
+    private static IEnumerable<string> Place(NodeSet set, int count, Action<ClusterTask>? with = null) => new TaskPlacer(set)
         .Place([.. Enumerable.Range(1, count).Select(i => Make.Pending("t" + i, slot: (ulong)i, with: with))], Make.Now)
         .Select(static d => d.NodeId);
 

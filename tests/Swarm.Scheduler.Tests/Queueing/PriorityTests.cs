@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -16,7 +15,7 @@ public sealed class PriorityTests
     public void Run_ResourcesGetFree_HighestPriorityThenOldestIsFirst()
     {
         _queue.NodeChanged(Make.Node("a", cpus: 1));
-        ApiTask holder = Make.On("a", "holder", "db", with: Make.Reserving(1));
+        ClusterTask holder = Make.On("a", "holder", "db", with: Make.Reserving(1));
         _queue.TaskChanged(holder, Make.Now);
         Add("young", age: 1);
         Add("low", priority: -1, age: 9);

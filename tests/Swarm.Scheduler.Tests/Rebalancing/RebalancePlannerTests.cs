@@ -3,7 +3,6 @@ using CsCheck;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
 using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 
@@ -15,7 +14,7 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_NewNode_GetsItsShareOfEachService()
     {
-        ApiTask[] tasks = [.. Tasks("a", "web", 4), .. Tasks("b", "web", 4), .. Tasks("c", "web", 4)];
+        ClusterTask[] tasks = [.. Tasks("a", "web", 4), .. Tasks("b", "web", 4), .. Tasks("c", "web", 4)];
 
         IReadOnlyList<PlannedMove> moves = Plan(["a", "b", "c", "d"], tasks, out NodeSet nodes);
 
@@ -27,7 +26,7 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_ServicesWithOneTask_MakesTheTotalNumbersEqual()
     {
-        ApiTask[] tasks = [.. Enumerable.Range(0, 6).SelectMany(static i => Tasks("a", "s" + i, 1))];
+        ClusterTask[] tasks = [.. Enumerable.Range(0, 6).SelectMany(static i => Tasks("a", "s" + i, 1))];
 
         IReadOnlyList<PlannedMove> moves = Plan(["a", "b"], tasks, out NodeSet nodes);
 
@@ -45,9 +44,9 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_PlacementPreference_BalancesTheZonesFirst()
     {
-        static void Spread(ApiTask task) => task.Spec.Placement.Preferences.Add(
+        static void Spread(ClusterTask task) => task.Spec.Placement.Preferences.Add(
             new PlacementPreference { Spread = new SpreadOver { SpreadDescriptor = "node.labels.zone" } });
-        ApiTask[] tasks = [.. Tasks("a1", "web", 2, Spread), .. Tasks("a2", "web", 2, Spread)];
+        ClusterTask[] tasks = [.. Tasks("a1", "web", 2, Spread), .. Tasks("a2", "web", 2, Spread)];
 
         IReadOnlyList<PlannedMove> moves = Plan(["a1", "a2", "b1"], tasks, out _);
 
@@ -58,7 +57,7 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_Constraint_UsesOnlySuitableNodes()
     {
-        ApiTask[] tasks = Tasks("a", "web", 4, Make.Constrained("node.labels.zone!=c"));
+        ClusterTask[] tasks = Tasks("a", "web", 4, Make.Constrained("node.labels.zone!=c"));
 
         Assert.Equal(["b", "b"], Plan(["a", "b", "c"], tasks, out _).Select(static m => m.ToNodeId));
     }
@@ -66,7 +65,7 @@ public sealed class RebalancePlannerTests
     [Fact]
     public void Plan_NodeWithoutFreeResources_GetsNoTask()
     {
-        ApiTask[] tasks = [.. Tasks("a", "web", 4, Make.Reserving(1)), .. Tasks("b", "large", 1, Make.Reserving(7))];
+        ClusterTask[] tasks = [.. Tasks("a", "web", 4, Make.Reserving(1)), .. Tasks("b", "large", 1, Make.Reserving(7))];
 
         PlannedMove move = Assert.Single(Plan(["a", "b"], tasks, out _));
 
@@ -92,7 +91,7 @@ public sealed class RebalancePlannerTests
             },
             VolumeInfo = new VolumeInfo { VolumeId = "plugin-data" },
         });
-        ApiTask[] tasks = Tasks("a", "db", 2, static task =>
+        ClusterTask[] tasks = Tasks("a", "db", 2, static task =>
         {
             task.Spec.Container.Mounts.Add(new Mount { Type = Mount.Types.Type.Cluster, Source = "data", Target = "/data" });
             task.Volumes.Add(new VolumeAttachment { Id = "data", Source = "data", Target = "/data" });
@@ -111,7 +110,7 @@ public sealed class RebalancePlannerTests
         {
             var random = new SeededRandom(seed);
             string[] names = [.. Enumerable.Range(0, nodeCount).Select(i => $"{"abc"[random.Next(3)]}{i}")];
-            var shapes = new Dictionary<string, Action<ApiTask>>(StringComparer.Ordinal)
+            var shapes = new Dictionary<string, Action<ClusterTask>>(StringComparer.Ordinal)
             {
                 ["plain"] = static _ => { },
                 ["zones"] = static t => t.Spec.Placement.Preferences.Add(
@@ -120,7 +119,7 @@ public sealed class RebalancePlannerTests
                 ["not-c"] = Make.Constrained("node.labels.zone!=c"),
                 ["limited"] = static t => t.Spec.Placement.MaxReplicas = 2,
             };
-            ApiTask[] tasks = [.. Enumerable.Range(0, taskCount).Select(i =>
+            ClusterTask[] tasks = [.. Enumerable.Range(0, taskCount).Select(i =>
             {
                 string service = shapes.Keys.ElementAt(random.Next(shapes.Count));
                 return Make.On(names[random.Next(nodeCount)], $"t{i:D2}", service, with: shapes[service]);
@@ -140,14 +139,14 @@ public sealed class RebalancePlannerTests
             }
         }, iter: 500);
 
-    private static ApiTask[] Tasks(string node, string service, int count, Action<ApiTask>? with = null) =>
+    private static ClusterTask[] Tasks(string node, string service, int count, Action<ClusterTask>? with = null) =>
         [.. Enumerable.Range(0, count).Select(i => Make.On(node, $"{service}-{node}-{i}", service, with: with))];
 
     // The first letter of a node is its zone.
-    private static IReadOnlyList<PlannedMove> Plan(string[] names, ApiTask[] tasks, out NodeSet nodes, int maxMoves = 100)
+    private static IReadOnlyList<PlannedMove> Plan(string[] names, ClusterTask[] tasks, out NodeSet nodes, int maxMoves = 100)
     {
         nodes = Make.Nodes([.. names.Select(static name => Make.Node(name, with: n => n.Spec.Annotations.Labels["zone"] = name[..1]))]);
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             nodes.AddOrUpdateTask(task, Make.Now);
         }

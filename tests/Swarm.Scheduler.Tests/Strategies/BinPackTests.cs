@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -60,10 +59,10 @@ public sealed class BinPackTests
         Assert.Equal(26, nodes.Nodes.Count(static n => n.ActiveTasks > 0));
     }
 
-    private static List<string> Place(NodeSet nodes, int count, Action<ApiTask> with, string service = "web")
+    private static List<string> Place(NodeSet nodes, int count, Action<ClusterTask> with, string service = "web")
     {
         var annotations = new Annotations { Labels = { [PlacementLabels.Strategy] = "binpack" } };
-        ApiTask[] tasks = [.. Enumerable.Range(1, count).Select(i => Make.Pending(service + i, service, (ulong)i, with: t =>
+        ClusterTask[] tasks = [.. Enumerable.Range(1, count).Select(i => Make.Pending(service + i, service, (ulong)i, with: t =>
         {
             t.ServiceAnnotations = annotations;
             with(t);

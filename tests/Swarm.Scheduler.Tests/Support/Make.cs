@@ -2,8 +2,6 @@
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -32,24 +30,24 @@ internal static class Make
         return node;
     }
 
-    public static ApiTask Pending(string id, string service = "web", ulong slot = 0, ulong version = 1, Action<ApiTask>? with = null)
+    public static ClusterTask Pending(string id, string service = "web", ulong slot = 0, ulong version = 1, Action<ClusterTask>? with = null)
     {
-        var task = new ApiTask
+        var task = new ClusterTask
         {
             Id = id,
             ServiceId = service,
             Slot = slot,
-            SpecVersion = service.Length > 0 ? new Api.Objects.Version { Index = version } : null,
+            SpecVersion = service.Length > 0 ? new ObjectVersion { Index = version } : null,
             DesiredState = TaskState.Running,
-            Status = new TaskStatus { State = TaskState.Pending, Timestamp = Timestamp.FromDateTimeOffset(Now) },
+            Status = new ClusterTaskStatus { State = TaskState.Pending, Timestamp = Timestamp.FromDateTimeOffset(Now) },
             Spec = new TaskSpec { Container = new ContainerSpec(), Placement = new Placement() },
         };
         with?.Invoke(task);
         return task;
     }
 
-    public static ApiTask On(
-        string node, string id, string service = "web", TaskState state = TaskState.Running, Action<ApiTask>? with = null) =>
+    public static ClusterTask On(
+        string node, string id, string service = "web", TaskState state = TaskState.Running, Action<ClusterTask>? with = null) =>
         Pending(id, service, with: task =>
         {
             task.NodeId = node;
@@ -57,17 +55,17 @@ internal static class Make
             with?.Invoke(task);
         });
 
-    public static Action<ApiTask> Reserving(long cpus, long memory = 0, params (string Kind, long Count)[] generic) => task =>
+    public static Action<ClusterTask> Reserving(long cpus, long memory = 0, params (string Kind, long Count)[] generic) => task =>
         task.Spec.Resources = new ResourceRequirements
         {
             Reservations = new Resources { NanoCpus = cpus, MemoryBytes = memory,
             Generic = { generic.Select(g => Discrete(g.Kind, g.Count)) } },
         };
 
-    public static Action<ApiTask> Constrained(params string[] constraints) => task =>
+    public static Action<ClusterTask> Constrained(params string[] constraints) => task =>
         task.Spec.Placement.Constraints.AddRange(constraints);
 
-    public static Action<ApiTask> Publishing(uint port, PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp) => task =>
+    public static Action<ClusterTask> Publishing(uint port, PortConfig.Types.Protocol protocol = PortConfig.Types.Protocol.Tcp) => task =>
         task.Endpoint = new Endpoint
         {
             Spec = new EndpointSpec

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -10,10 +9,10 @@ namespace Swarm.Scheduler.Tests;
 /// A simple model of placement. It checks all nodes and all tasks again for each task. It shares no code with the tested classes, except
 /// the code that reads one constraint.
 /// </summary>
-internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks, DateTimeOffset now)
+internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ClusterTask> tasks, DateTimeOffset now)
 {
     private readonly List<Node> _nodes = [.. nodes];
-    private readonly List<ApiTask> _tasks = [.. tasks];
+    private readonly List<ClusterTask> _tasks = [.. tasks];
 
     /// <summary>The filters in their order, with their texts for one node.</summary>
     private static readonly string[] Reasons =
@@ -22,7 +21,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         "unsupported platform", "host-mode port already in use", "max replicas per node limit exceed",
     ];
 
-    public IReadOnlyList<ApiTask> Tasks => _tasks;
+    public IReadOnlyList<ClusterTask> Tasks => _tasks;
 
     public void Change(Node node)
     {
@@ -31,10 +30,10 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
     }
 
     /// <summary>Places tasks one after the other. Returns "task node claims" or "task: reasons" for each task.</summary>
-    public List<string> Place(IReadOnlyList<ApiTask> group)
+    public List<string> Place(IReadOnlyList<ClusterTask> group)
     {
         var log = new List<string>();
-        foreach (ApiTask task in group)
+        foreach (ClusterTask task in group)
         {
             List<Node> fitting = [.. _nodes.Where(n => FirstRejection(task, n) < 0)];
             if (fitting.Count == 0)
@@ -45,7 +44,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
 
             string[] labels = [.. task.Spec.Placement.Preferences.Select(p => p.Spread.SpreadDescriptor)];
             Node best = Best(task, labels, _nodes, fitting);
-            ApiTask placed = task.Clone();
+            ClusterTask placed = task.Clone();
             placed.NodeId = best.Id;
             placed.Status.State = TaskState.Assigned;
             placed.AssignedGenericResources.AddRange(Claims(task, best));
@@ -56,7 +55,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         return log;
     }
 
-    public int FirstRejection(ApiTask task, Node node)
+    public int FirstRejection(ClusterTask task, Node node)
     {
         bool[] rejections =
         [
@@ -71,7 +70,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         return Array.IndexOf(rejections, true);
     }
 
-    public string Explain(ApiTask task)
+    public string Explain(ClusterTask task)
     {
         IEnumerable<string> reasons = _nodes.GroupBy(n => FirstRejection(task, n)).OrderByDescending(g => g.Count()).ThenBy(g => g.Key)
             .Select(g => (g.Key, Nodes: g.Count() == 1 ? "1 node" : g.Count() + " nodes"))
@@ -80,10 +79,10 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         return all.Length == 0 ? "no suitable node" : $"no suitable node ({all})";
     }
 
-    private static string Missing(ApiTask task) => string.Join(" or ", task.Networks.Select(n => "no network driver " + n.Network.DriverState.Name)
+    private static string Missing(ClusterTask task) => string.Join(" or ", task.Networks.Select(n => "no network driver " + n.Network.DriverState.Name)
         .Append("no executor for runtime " + (task.Spec.Generic?.Kind ?? "docker")));
 
-    private Node Best(ApiTask task, ReadOnlySpan<string> labels, List<Node> all, List<Node> fitting)
+    private Node Best(ClusterTask task, ReadOnlySpan<string> labels, List<Node> all, List<Node> fitting)
     {
         if (labels.IsEmpty)
         {
@@ -102,12 +101,12 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
     private static bool KeepsTasks(Node node) =>
         node.Status.State != NodeStatus.Types.State.Down && node.Spec.Availability != NodeSpec.Types.Availability.Drain;
 
-    private IEnumerable<ApiTask> HoldersOn(Node node) =>
+    private IEnumerable<ClusterTask> HoldersOn(Node node) =>
         _tasks.Where(t => t.NodeId == node.Id && t.Status.State >= TaskState.Assigned && t.Status.State <= TaskState.Running);
 
-    private IEnumerable<ApiTask> ActiveOn(Node node) => HoldersOn(node).Where(t => t.DesiredState <= TaskState.Complete);
+    private IEnumerable<ClusterTask> ActiveOn(Node node) => HoldersOn(node).Where(t => t.DesiredState <= TaskState.Complete);
 
-    private int Failures(ApiTask task, Node node)
+    private int Failures(ClusterTask task, Node node)
     {
         int count = _tasks.Count(t => t.NodeId == node.Id && t.ServiceId == task.ServiceId && t.SpecVersion.Equals(task.SpecVersion)
             && t.Status.State is TaskState.Failed or TaskState.Rejected
@@ -116,7 +115,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         return count < 5 ? 0 : count;
     }
 
-    private bool HasResources(ApiTask task, Node node)
+    private bool HasResources(ClusterTask task, Node node)
     {
         if (task.Spec.Resources?.Reservations is not { } desired)
         {
@@ -131,7 +130,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
         return cpu && memory && desired.Generic.All(g => Free(node, g.DiscreteResourceSpec.Kind) >= g.DiscreteResourceSpec.Value);
     }
 
-    private static long Sum(IEnumerable<ApiTask> tasks, Func<ApiTask, long?> amount) => tasks.Sum(t => Math.Max(0, amount(t) ?? 0));
+    private static long Sum(IEnumerable<ClusterTask> tasks, Func<ClusterTask, long?> amount) => tasks.Sum(t => Math.Max(0, amount(t) ?? 0));
 
     private List<string> FreeNames(Node node, string kind) =>
         [.. node.Description.Resources.Generic.Where(g => g.NamedResourceSpec?.Kind == kind).Select(g => g.NamedResourceSpec.Value)
@@ -151,13 +150,13 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
             .Where(g => g.DiscreteResourceSpec?.Kind == kind).Sum(g => g.DiscreteResourceSpec.Value);
     }
 
-    private IEnumerable<GenericResource> Claims(ApiTask task, Node node) =>
+    private IEnumerable<GenericResource> Claims(ClusterTask task, Node node) =>
         (task.Spec.Resources?.Reservations?.Generic ?? []).Select(g => g.DiscreteResourceSpec).SelectMany(g =>
             node.Description.Resources.Generic.Any(n => n.NamedResourceSpec?.Kind == g.Kind)
                 ? FreeNames(node, g.Kind).Take((int)g.Value).Select(name => Make.Named(g.Kind, name))
                 : [Make.Discrete(g.Kind, g.Value)]);
 
-    private static bool HasPlugins(ApiTask task, Node node)
+    private static bool HasPlugins(ClusterTask task, Node node)
     {
         string[] runtimes = [.. node.Description.Engine.Plugins.Where(p => p.Type == "Runtime").Select(p => p.Name)];
         bool container = task.Spec.Generic is null;
@@ -166,7 +165,7 @@ internal sealed class Model(IEnumerable<Node> nodes, IEnumerable<ApiTask> tasks,
             node.Description.Engine.Plugins.Any(p => p.Type == "Network" && p.Name == n.Network.DriverState.Name));
     }
 
-    private static IEnumerable<(PortConfig.Types.Protocol, uint)> HostPorts(ApiTask task) =>
+    private static IEnumerable<(PortConfig.Types.Protocol, uint)> HostPorts(ClusterTask task) =>
         (task.Endpoint?.Spec.Ports ?? []).Where(p => p.PublishMode == PortConfig.Types.PublishMode.Host && p.PublishedPort > 0)
             .Select(p => (p.Protocol, p.PublishedPort));
 }

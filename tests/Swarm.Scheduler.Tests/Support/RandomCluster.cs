@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Scheduler.Tests;
 
@@ -50,7 +49,7 @@ internal sealed class RandomCluster(ulong seed)
     });
 
     /// <summary>Creates the properties that all tasks of one service version have.</summary>
-    public Action<ApiTask> Shape()
+    public Action<ClusterTask> Shape()
     {
         var spec = new TaskSpec { Placement = new Placement() };
         if (OneIn(4))
@@ -79,7 +78,7 @@ internal sealed class RandomCluster(ulong seed)
         Endpoint? endpoint = null;
         if (OneIn(5))
         {
-            var ported = new ApiTask();
+            var ported = new ClusterTask();
             Make.Publishing(80 + (uint)_random.Next(2))(ported);
             endpoint = ported.Endpoint;
         }
@@ -94,14 +93,14 @@ internal sealed class RandomCluster(ulong seed)
         };
     }
 
-    public List<ApiTask> Group(string service, int count, Action<ApiTask> shape, ulong version = 1) =>
+    public List<ClusterTask> Group(string service, int count, Action<ClusterTask> shape, ulong version = 1) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending("p" + _made++, service, (ulong)i, version, shape))];
 
     /// <summary>Creates a task of the first version of a service. The task has just failed on a node.</summary>
-    public ApiTask Failed(string node, string service) => Make.On(node, "f" + _made++, service, TaskState.Failed);
+    public ClusterTask Failed(string node, string service) => Make.On(node, "f" + _made++, service, TaskState.Failed);
 
     /// <summary>Creates a task that is already on a node, in a random state.</summary>
-    public ApiTask Old(string node, Action<ApiTask> shape) =>
+    public ClusterTask Old(string node, Action<ClusterTask> shape) =>
         Make.On(node, "o" + _made++, Pick(Services), Pick(States), t =>
         {
             shape(t);

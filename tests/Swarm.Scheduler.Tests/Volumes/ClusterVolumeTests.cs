@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.VolumeSpec.Types.VolumeAvailability;
 using MountType = Swarm.Api.Mount.Types.Type;
 using Scope = Swarm.Api.VolumeAccessMode.Types.Scope;
@@ -92,7 +91,7 @@ public sealed class ClusterVolumeTests
     public void TaskThatMustStop_KeepsItsVolumeUntilItsWorkHasEnded()
     {
         Add("data", Scope.MultiNode);
-        ApiTask old = Make.On("n1", "old", with: Mount("data"));
+        ClusterTask old = Make.On("n1", "old", with: Mount("data"));
         old.Volumes.Add(new VolumeAttachment { Id = "id-data", Source = "data", Target = "/data" });
         old.DesiredState = TaskState.Shutdown;
         _queue.TaskChanged(old, Make.Now);
@@ -189,7 +188,7 @@ public sealed class ClusterVolumeTests
     public void Process_GetsItsVolumeInALabel_BecauseOtherManagersExpectContainers()
     {
         Add("data");
-        ApiTask task = Make.Pending("t", with: static t =>
+        ClusterTask task = Make.Pending("t", with: static t =>
         {
             t.Spec.Generic = new GenericRuntimeSpec { Kind = "process" };
             t.Spec.ResourceReferences.Add(new ResourceReference { ResourceType = ResourceType.Volume, ResourceId = "id-data" });
@@ -198,7 +197,7 @@ public sealed class ClusterVolumeTests
         nodes.AddOrUpdateNode(Node("n1", "a"));
         nodes.Volumes.AddOrUpdate(Volume("data"));
 
-        ApiTask placed = new TaskPlacer(nodes).Place([task], Make.Now)[0].Apply(new Timestamp());
+        ClusterTask placed = new TaskPlacer(nodes).Place([task], Make.Now)[0].Apply(new Timestamp());
 
         Assert.Empty(placed.Volumes);
         Assert.Equal("id-data=data", placed.Annotations.Labels[TaskVolumes.Label]);
@@ -223,19 +222,19 @@ public sealed class ClusterVolumeTests
         VolumeInfo = new VolumeInfo { VolumeId = "plugin-" + name },
     };
 
-    private static ApiTask WithMounts(string id, params (string Source, string Target, bool IsReader)[] mounts) => Make.Pending(id, id, with: task =>
+    private static ClusterTask WithMounts(string id, params (string Source, string Target, bool IsReader)[] mounts) => Make.Pending(id, id, with: task =>
         task.Spec.Container.Mounts.AddRange(mounts.Select(static m => new Mount
         {
             Type = MountType.Cluster, Source = m.Source, Target = m.Target, Readonly = m.IsReader,
         })));
 
-    private static ApiTask Mounting(string id, string source, Action<ApiTask>? with = null) => Make.Pending(id, id, with: task =>
+    private static ClusterTask Mounting(string id, string source, Action<ClusterTask>? with = null) => Make.Pending(id, id, with: task =>
     {
         Mount(source)(task);
         with?.Invoke(task);
     });
 
-    private static Action<ApiTask> Mount(string source) =>
+    private static Action<ClusterTask> Mount(string source) =>
         task => task.Spec.Container.Mounts.Add(new Mount { Type = MountType.Cluster, Source = source, Target = "/data" });
 
     private static string NodeOf(string placement) => placement.Split(" -> ")[1].Split(':')[0];
@@ -255,9 +254,9 @@ public sealed class ClusterVolumeTests
         queue.ObjectChanged(null, volume);
     }
 
-    private string[] Run(params ApiTask[] tasks) => Run(tasks, _queue);
+    private string[] Run(params ClusterTask[] tasks) => Run(tasks, _queue);
 
-    private static string[] Run(ApiTask[] tasks, PlacementQueue queue)
+    private static string[] Run(ClusterTask[] tasks, PlacementQueue queue)
     {
         var log = new List<string>();
         Array.ForEach(tasks, task => queue.TaskChanged(task, Make.Now));

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.ServiceDiscovery.Selection;
 using Swarm.ServiceDiscovery.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using Mode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.ServiceDiscovery.Tests.Selection;
@@ -62,7 +61,7 @@ public sealed class ClusterTablesTests
     [Fact]
     public void Find_ProgramOfANodeHasEnded_OnlyItsOtherTasksAreUsed()
     {
-        ApiTask inside = Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]);
+        ClusterTask inside = Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]);
         inside.Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = RuntimeNames.InProcess } };
         _tables.Put(Make.Service("s1", "web"));
         _tables.Put(inside);
@@ -156,7 +155,7 @@ public sealed class ClusterTablesTests
         TableChanges first = _tables.TakeChanges();
         Assert.Equal((true, true, "s1"), (first.IsList, first.IsAll, Assert.Single(first.Services)));
 
-        ApiTask same = Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]);
+        ClusterTask same = Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]);
         same.Status.Message = "started";
         _tables.Put(same);
         _tables.Put(Make.Task("t2", "s1", "n1", TaskState.Preparing));
@@ -170,7 +169,7 @@ public sealed class ClusterTablesTests
         Assert.Empty(second.Services);
     }
 
-    private static ApiTask Attach(ApiTask task, string network, string address)
+    private static ClusterTask Attach(ClusterTask task, string network, string address)
     {
         task.Networks.Add(new NetworkAttachment { Network = Make.Network("id-" + network, network), Addresses = { address } });
         return task;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using Mode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.ServiceDiscovery.Tests.Support;
@@ -34,7 +33,7 @@ internal static class Make
         Endpoint = new Endpoint { Ports = { ports } },
     };
 
-    public static ApiTask Task(
+    public static ClusterTask Task(
         string id,
         string service,
         string node,
@@ -42,9 +41,9 @@ internal static class Make
         TaskState desired = TaskState.Running,
         params PortConfig[] reported)
     {
-        var task = new ApiTask
+        var task = new ClusterTask
         {
-            Id = id, ServiceId = service, NodeId = node, DesiredState = desired, Status = new Api.Objects.TaskStatus { State = state },
+            Id = id, ServiceId = service, NodeId = node, DesiredState = desired, Status = new ClusterTaskStatus { State = state },
         };
         if (reported.Length > 0)
         {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Support;
 
@@ -19,7 +18,7 @@ internal static class Make
         return new() { Id = id, Spec = spec };
     }
 
-    public static ApiTask Task(
+    public static ClusterTask Task(
         string id, string serviceId, ulong slot = 0, string nodeId = "", TaskState desired = TaskState.Running) => new()
     {
         Id = id,

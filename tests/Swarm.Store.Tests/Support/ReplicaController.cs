@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Support;
 
@@ -25,7 +24,7 @@ internal sealed class ReplicaController : IController
             _dirty.Add(service.Id);
         }
 
-        foreach (ApiTask task in context.Head.All<ApiTask>())
+        foreach (ClusterTask task in context.Head.All<ClusterTask>())
         {
             _dirty.Add(task.ServiceId);
             if (task.Status.State == TaskState.New)
@@ -36,15 +35,15 @@ internal sealed class ReplicaController : IController
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head) =>
-        _dirty.Add(change.Subject is ApiTask task ? task.ServiceId : change.Subject.Id);
+        _dirty.Add(change.Subject is ClusterTask task ? task.ServiceId : change.Subject.Id);
 
     public bool Reconcile(IControllerContext context)
     {
         _start.UnionWith(context.DueTimers);
         foreach (string id in _start.ToArray())
         {
-            if (context.Head.Get<ApiTask>(id) is { } task
-                && !context.TryUpdate(tx => tx.Update(task.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Running }))))
+            if (context.Head.Get<ClusterTask>(id) is { } task
+                && !context.TryUpdate(tx => tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Running }))))
             {
                 return true;
             }
@@ -69,9 +68,9 @@ internal sealed class ReplicaController : IController
     {
         ulong desired = context.Head.Get<Service>(serviceId)?.Spec.Replicated.Replicas ?? 0;
         var have = new HashSet<ulong>();
-        foreach (ApiTask task in context.Head.TasksByService(serviceId))
+        foreach (ClusterTask task in context.Head.TasksByService(serviceId))
         {
-            if ((task.Slot > desired || !have.Add(task.Slot)) && !context.TryUpdate(tx => tx.Remove<ApiTask>(task.Id)))
+            if ((task.Slot > desired || !have.Add(task.Slot)) && !context.TryUpdate(tx => tx.Remove<ClusterTask>(task.Id)))
             {
                 return false;
             }

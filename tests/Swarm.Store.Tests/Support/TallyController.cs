@@ -2,7 +2,6 @@
 using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Support;
 
@@ -26,7 +25,7 @@ internal sealed class TallyController : IController
         _services.UnionWith(context.Head.All<Service>().Select(s => s.Id));
         _dirty.UnionWith(_services);
         _dirty.UnionWith(context.Head.ByIdPrefix<Config>(IdOf("")).Select(c => c.Id[IdOf("").Length..]));
-        foreach (ApiTask task in context.Head.All<ApiTask>())
+        foreach (ClusterTask task in context.Head.All<ClusterTask>())
         {
             Count(task, 1);
         }
@@ -40,9 +39,9 @@ internal sealed class TallyController : IController
                 _ = change.New is null ? _services.Remove(service.Id) : _services.Add(service.Id);
                 _dirty.Add(service.Id);
                 break;
-            case ApiTask:
-                Count(change.Old as ApiTask, -1);
-                Count(change.New as ApiTask, 1);
+            case ClusterTask:
+                Count(change.Old as ClusterTask, -1);
+                Count(change.New as ClusterTask, 1);
                 break;
         }
     }
@@ -62,7 +61,7 @@ internal sealed class TallyController : IController
         return false;
     }
 
-    private void Count(ApiTask? task, int sign)
+    private void Count(ClusterTask? task, int sign)
     {
         if (task is { Status.State: TaskState.Running })
         {

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tests.Support;
 using Swarm.Store.Writer;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Writer;
 
@@ -342,9 +341,9 @@ public sealed class ControllerTests
             {
                 OnRun = context =>
                 {
-                    foreach (ApiTask task in context.Head.TasksByService("s"))
+                    foreach (ClusterTask task in context.Head.TasksByService("s"))
                     {
-                        Assert.True(context.TryUpdate(tx => tx.Remove<ApiTask>(task.Id)));
+                        Assert.True(context.TryUpdate(tx => tx.Remove<ClusterTask>(task.Id)));
                         _events.Add(task.Id);
                     }
 
@@ -359,7 +358,7 @@ public sealed class ControllerTests
                 tx.Create(Make.Task($"{i:00}", "s", (ulong)i + 1));
             }
 
-            foreach (ApiTask task in tx.All<ApiTask>())
+            foreach (ClusterTask task in tx.All<ClusterTask>())
             {
                 tx.Update(task.WithNodeId("n"));
             }
@@ -368,7 +367,7 @@ public sealed class ControllerTests
         world.CommitNext();
 
         Assert.Equal(100, _events.Count);
-        Assert.Equal(0, world.Writer.Committed.Count<ApiTask>());
+        Assert.Equal(0, world.Writer.Committed.Count<ClusterTask>());
     }
 
     [Fact]
@@ -383,9 +382,9 @@ public sealed class ControllerTests
                 tx.Create(Make.Task($"{i:00}", "s", (ulong)i + 1));
             }
 
-            foreach (ApiTask task in tx.All<ApiTask>())
+            foreach (ClusterTask task in tx.All<ClusterTask>())
             {
-                tx.Remove<ApiTask>(task.Id);
+                tx.Remove<ClusterTask>(task.Id);
                 tx.Create(Make.Task($"x{task.Id}", "s", 1));
                 seen++;
             }

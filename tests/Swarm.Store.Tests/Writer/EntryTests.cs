@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Writer;
 
@@ -41,7 +40,7 @@ public sealed class EntryTests
                 return r =>
                 {
                     Assert.Equal(index, r.Get<Service>(id)!.Meta.Version.Index);
-                    Assert.Equal(index, r.Get<ApiTask>("t" + id)!.Meta.Version.Index);
+                    Assert.Equal(index, r.Get<ClusterTask>("t" + id)!.Meta.Version.Index);
                     return index;
                 };
             })),
@@ -300,7 +299,7 @@ public sealed class EntryTests
         foreach ((string id, TaskSpec own, ulong version) in
             new[] { ("a", spec, 4ul), ("b", spec, 4ul), ("c", spec, 3ul), ("d", new() { ForceUpdate = 1 }, 4ul) })
         {
-            ApiTask task = Make.Task(id, "s").WithSpec(own).WithSpecVersion(new() { Index = version });
+            ClusterTask task = Make.Task(id, "s").WithSpec(own).WithSpecVersion(new() { Index = version });
             request.Action.Add(new StoreAction { Action = StoreActionKind.StoreActionCreate, Task = task });
         }
 
@@ -309,12 +308,12 @@ public sealed class EntryTests
         StoreView view = world.Writer.Committed;
         TaskSpec shared = view.Get<Service>("s")!.Spec.Task;
 
-        Assert.Same(shared, view.Get<ApiTask>("a")!.Spec);
-        Assert.Same(shared, view.Get<ApiTask>("b")!.Spec);
-        Assert.NotSame(shared, view.Get<ApiTask>("c")!.Spec);
-        Assert.Equal(1ul, view.Get<ApiTask>("d")!.Spec.ForceUpdate);
+        Assert.Same(shared, view.Get<ClusterTask>("a")!.Spec);
+        Assert.Same(shared, view.Get<ClusterTask>("b")!.Spec);
+        Assert.NotSame(shared, view.Get<ClusterTask>("c")!.Spec);
+        Assert.Equal(1ul, view.Get<ClusterTask>("d")!.Spec.ForceUpdate);
         StoreView loaded = StoreView.FromSnapshot(1, StoreSnapshot.Parser.ParseFrom(view.ToSnapshot().ToByteArray()));
-        Assert.Same(loaded.Get<Service>("s")!.Spec.Task, loaded.Get<ApiTask>("b")!.Spec);
+        Assert.Same(loaded.Get<Service>("s")!.Spec.Task, loaded.Get<ClusterTask>("b")!.Spec);
     }
 
     [Fact]
@@ -326,8 +325,8 @@ public sealed class EntryTests
         };
         Service service = Make.Service("s", "web").WithEndpoint(new() { Ports = { new PortConfig { PublishedPort = 30000 } } });
         NetworkAttachment attachment = new() { Network = network, Addresses = { "10.0.1.5/24" } };
-        ApiTask task = Make.Task("t", "s").WithNetworks([attachment]).WithEndpoint(service.Endpoint);
-        ApiTask old = Make.Task("old", "s").WithNetworks([attachment.WithNetwork(network.WithDriverState(null))]);
+        ClusterTask task = Make.Task("t", "s").WithNetworks([attachment]).WithEndpoint(service.Endpoint);
+        ClusterTask old = Make.Task("old", "s").WithNetworks([attachment.WithNetwork(network.WithDriverState(null))]);
         var snapshot = new StoreSnapshot
         {
             Networks = { network },
@@ -339,11 +338,11 @@ public sealed class EntryTests
 
         StoreView view = StoreView.FromObjects(1, [.. copy.Networks, .. copy.Services, .. copy.Tasks, .. copy.Nodes]);
 
-        Assert.Same(view.Get<Network>("net"), view.Get<ApiTask>("t")!.Networks[0].Network);
+        Assert.Same(view.Get<Network>("net"), view.Get<ClusterTask>("t")!.Networks[0].Network);
         Assert.Same(view.Get<Network>("net"), view.Get<Node>("n")!.Attachments[0].Network);
-        Assert.Same(view.Get<Service>("s")!.Endpoint, view.Get<ApiTask>("t")!.Endpoint);
-        Assert.Equal(["10.0.1.5/24"], view.Get<ApiTask>("t")!.Networks[0].Addresses);
-        Assert.Null(view.Get<ApiTask>("old")!.Networks[0].Network.DriverState);
+        Assert.Same(view.Get<Service>("s")!.Endpoint, view.Get<ClusterTask>("t")!.Endpoint);
+        Assert.Equal(["10.0.1.5/24"], view.Get<ClusterTask>("t")!.Networks[0].Addresses);
+        Assert.Null(view.Get<ClusterTask>("old")!.Networks[0].Network.DriverState);
     }
 
     [Fact]

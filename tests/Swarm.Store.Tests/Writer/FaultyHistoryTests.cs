@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Store.Testing;
 using Swarm.Store.Tests.Support;
 using Swarm.Store.Writer;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Writer;
 
@@ -161,7 +160,7 @@ public sealed class FaultyHistoryTests
         }
 
         StoreView end = run.World.Writer.Committed;
-        IEnumerable<IStoreObject> stored = [.. end.All<Service>(), .. end.All<ApiTask>(), .. end.All<Secret>(), .. end.All<Config>()];
+        IEnumerable<IStoreObject> stored = [.. end.All<Service>(), .. end.All<ClusterTask>(), .. end.All<Secret>(), .. end.All<Config>()];
         Assert.Equal(end.Index, index);
         Assert.Equal(InOrder(stored), InOrder(known.Values));
 
@@ -257,7 +256,7 @@ public sealed class FaultyHistoryTests
         Finish(healthy);
         Assert.All(healthy.Sent, s => Assert.Null(s.Error));
         Assert.Equal(healthy.Summary(), faulty.Summary());
-        Assert.DoesNotContain(faulty.World.Writer.Committed.All<ApiTask>(), t => t.Status.State != TaskState.Running);
+        Assert.DoesNotContain(faulty.World.Writer.Committed.All<ClusterTask>(), t => t.Status.State != TaskState.Running);
     }
 
     private enum Kind
@@ -356,7 +355,7 @@ public sealed class FaultyHistoryTests
             $"{s.Spec.Annotations.Name} {s.Mark()}: "
             + string.Join(' ', World.Writer.Committed.TasksByService(s.Id).Select(t => $"{t.Slot}={t.Status.State}"))
             + $" {World.Writer.Committed.Get<Config>(TallyController.IdOf(s.Id))?.Spec.Annotations.Labels["running"]} run").Order())
-            + $"\n{World.Writer.Committed.Count<ApiTask>()} tasks, {World.Writer.Committed.Count<Config>()} configs";
+            + $"\n{World.Writer.Committed.Count<ClusterTask>()} tasks, {World.Writer.Committed.Count<Config>()} configs";
 
         private static FeedReader Follow(StoreWriter writer)
         {

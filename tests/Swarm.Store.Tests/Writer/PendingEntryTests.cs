@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Store.Tables;
 using Swarm.Store.Tests.Support;
 using Swarm.Store.Writer;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Writer;
 
@@ -11,8 +11,8 @@ namespace Swarm.Store.Tests.Writer;
 public sealed class PendingEntryTests
 {
     private readonly PendingEntry _entry = new(1, StoreRoot.Empty);
-    private readonly ApiTask _created = Make.Task("t", "s");
-    private readonly ApiTask _assigned = Make.Task("t", "s", nodeId: "n");
+    private readonly ClusterTask _created = Make.Task("t", "s");
+    private readonly ClusterTask _assigned = Make.Task("t", "s", nodeId: "n");
 
     [Fact]
     public void Add_UpdateOfAController_IsJoinedWithTheCreation()

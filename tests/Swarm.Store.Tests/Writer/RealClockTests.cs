@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Writer;
 
@@ -41,11 +40,11 @@ public sealed class RealClockTests
                 last = item.Index;
                 if (item.IsReset)
                 {
-                    tasks.UnionWith(item.View.All<ApiTask>().Select(t => t.Id));
+                    tasks.UnionWith(item.View.All<ClusterTask>().Select(t => t.Id));
                     services.UnionWith(item.View.All<Service>().Select(s => s.Id));
                 }
 
-                tasks.UnionWith(item.Changes.Where(c => c.New is ApiTask).Select(c => c.Subject.Id));
+                tasks.UnionWith(item.Changes.Where(c => c.New is ClusterTask).Select(c => c.Subject.Id));
                 services.UnionWith(item.Changes.Where(c => c.New is Service).Select(c => c.Subject.Id));
             }
         }

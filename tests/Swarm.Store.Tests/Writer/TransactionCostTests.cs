@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Store.Tests.Support;
 using Swarm.Store.Writer;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Store.Tests.Writer;
 
@@ -44,7 +44,7 @@ public sealed class TransactionCostTests
         {
             long start = GC.GetAllocatedBytesForCurrentThread();
             before(tx);
-            tx.Update(tx.Get<ApiTask>(id)!.WithDesiredState(TaskState.Shutdown));
+            tx.Update(tx.Get<ClusterTask>(id)!.WithDesiredState(TaskState.Shutdown));
             min = Math.Min(min, GC.GetAllocatedBytesForCurrentThread() - start);
         }
 

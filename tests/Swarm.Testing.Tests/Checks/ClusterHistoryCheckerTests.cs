@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Simulation;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -41,11 +40,11 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     public void Check_LifeOfATask_IsRight()
     {
         Make(Task("task", TaskState.New, slot: 2));
-        Change("task", t => t.WithNodeId("node-1").WithStatus(new Api.Objects.TaskStatus { State = TaskState.Assigned }));
-        Change("task", t => t.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Running }));
+        Change("task", t => t.WithNodeId("node-1").WithStatus(new ClusterTaskStatus { State = TaskState.Assigned }));
+        Change("task", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Running }));
         Change("task", t => t.WithDesiredState(TaskState.Shutdown));
         Make(Task("next", TaskState.New, slot: 2));
-        Change("task", t => t.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Shutdown }));
+        Change("task", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Shutdown }));
 
         _checker.Check();
 
@@ -55,7 +54,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
 
     [Fact]
     public void Check_StateGoesBack_IsReported() => Reports("went back from Running to Starting", () =>
-        Change("old-1", t => t.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Starting })));
+        Change("old-1", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Starting })));
 
     [Fact]
     public void Check_DesiredStateGoesBack_IsReported() => Reports("desired state went back", () =>
@@ -72,7 +71,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     public void Check_TaskRunsOnNoNode_IsReported() => Reports("is Assigned but has no node", () =>
     {
         Make(Task("task", TaskState.New, slot: 2));
-        Change("task", t => t.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Assigned }));
+        Change("task", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Assigned }));
     });
 
     [Fact]
@@ -86,7 +85,7 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     public void Check_TaskMovesToAnotherNode_TwoTasksInOneSlotAreRight()
     {
         Make(Task("task-1", TaskState.Running, slot: 3));
-        ApiTask next = Task("task-2", TaskState.Pending, slot: 3);
+        ClusterTask next = Task("task-2", TaskState.Pending, slot: 3);
         next.Annotations = new Annotations { Labels = { [RebalanceLabels.Replaces] = "task-1" } };
         Make(next);
 
@@ -112,9 +111,9 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
     {
         var resources = new Resources { NanoCpus = 3_000_000_000 };
         Submit(tx => tx.Create(new Node { Id = "node-1", Description = new NodeDescription { Resources = resources } }));
-        ApiTask first = Task("task-1", TaskState.Running, slot: 3);
+        ClusterTask first = Task("task-1", TaskState.Running, slot: 3);
         first.Spec.Resources = new ResourceRequirements { Reservations = new Resources { NanoCpus = cpus * 1_000_000_000 } };
-        ApiTask second = Task("task-2", TaskState.Running, slot: 4);
+        ClusterTask second = Task("task-2", TaskState.Running, slot: 4);
         second.Spec.Resources = first.Spec.Resources;
         Make(first);
         _checker.Check();
@@ -149,18 +148,18 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
         Assert.Contains(
             "a different content",
             Said(() => _checker.CheckResponse(committed.WithSpec(TestWorkload.Service("web", 4)))), StringComparison.Ordinal);
-        Meta later = committed.Meta.WithVersion(new Api.Objects.Version { Index = committed.Meta.Version.Index + 1 });
+        Meta later = committed.Meta.WithVersion(new ObjectVersion { Index = committed.Meta.Version.Index + 1 });
         Assert.Contains("never committed", Said(() => _checker.CheckResponse(committed.WithMeta(later))), StringComparison.Ordinal);
     }
 
-    private static ApiTask Task(string id, TaskState state, ulong slot = 1) => new()
+    private static ClusterTask Task(string id, TaskState state, ulong slot = 1) => new()
     {
         Id = id,
         ServiceId = "service",
         Slot = slot,
         NodeId = state < TaskState.Assigned ? "" : "node-1",
         DesiredState = TaskState.Running,
-        Status = new Api.Objects.TaskStatus { State = state },
+        Status = new ClusterTaskStatus { State = state },
         Spec = new TaskSpec(),
     };
 
@@ -172,9 +171,9 @@ public sealed class ClusterHistoryCheckerTests : IDisposable
         Assert.Contains(text, Said(_checker.Check), StringComparison.Ordinal);
     }
 
-    private void Make(ApiTask task) => Submit(tx => tx.Create(task));
+    private void Make(ClusterTask task) => Submit(tx => tx.Create(task));
 
-    private void Change(string id, Func<ApiTask, ApiTask> change) => Submit(tx => tx.Update(change(tx.Get<ApiTask>(id)!)));
+    private void Change(string id, Func<ClusterTask, ClusterTask> change) => Submit(tx => tx.Update(change(tx.Get<ClusterTask>(id)!)));
 
     private void Submit(Action<IStoreTransaction> change) => _loop.Run(
         _mailbox,

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests;
 
@@ -62,8 +61,8 @@ public sealed class ClusterLeftoversTests
     {
         ServiceSpec spec = TestWorkload.Service("report", null, static s => s.ReplicatedJob = new ReplicatedJob { TotalCompletions = 1 });
         var job = new Service { Id = "service", Spec = spec, JobStatus = JobRuns.CreateWaiting(run) };
-        ApiTask task = Task("1", TaskState.Complete, TaskState.Complete);
-        task.JobIteration = new Api.Objects.Version { Index = 2 };
+        ClusterTask task = Task("1", TaskState.Complete, TaskState.Complete);
+        task.JobIteration = new ObjectVersion { Index = 2 };
 
         Assert.Equal(isReported, Find(job, task)?.Contains("has a task of run 2, but keeps only 2 runs", StringComparison.Ordinal) ?? false);
     }
@@ -89,14 +88,14 @@ public sealed class ClusterLeftoversTests
         Spec = TestWorkload.Service(name, 1, s => s.Task.Restart = new RestartPolicy { MaxAttempts = attempts }),
     };
 
-    private static ApiTask Task(string id, TaskState desired, TaskState observed) => new()
+    private static ClusterTask Task(string id, TaskState desired, TaskState observed) => new()
     {
         Id = id,
         ServiceId = "service",
         Slot = 1,
         NodeId = observed < TaskState.Assigned ? "" : "node",
         DesiredState = desired,
-        Status = new Api.Objects.TaskStatus { State = observed },
+        Status = new ClusterTaskStatus { State = observed },
         Spec = new TaskSpec(),
     };
 }

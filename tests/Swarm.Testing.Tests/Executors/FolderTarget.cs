@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Testing.Tests;
 
@@ -25,7 +25,7 @@ internal sealed class FolderTarget : IExecutorConformanceTarget, IDisposable
         return new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "folder", Payload = Any.Pack(folder) } };
     }
 
-    public ValueTask<WorkObservation> ObserveAsync(ApiTask task, CancellationToken cancellationToken)
+    public ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         string root = _place.Make("root");
         bool runs = File.Exists(Path.Combine(root, "live", task.Id, "index.html"));

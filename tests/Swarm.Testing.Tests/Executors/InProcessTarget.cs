@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Testing.Tests;
 
@@ -40,7 +39,7 @@ internal sealed class InProcessTarget : IExecutorConformanceTarget
         return task;
     }
 
-    public ValueTask<WorkObservation> ObserveAsync(ApiTask task, CancellationToken cancellationToken)
+    public ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         Counted work = _works[task.Id];
         return new(new WorkObservation(Volatile.Read(ref work.Running), Volatile.Read(ref work.Starts), HasLeftovers: false));

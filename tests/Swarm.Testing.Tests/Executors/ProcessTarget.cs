@@ -4,8 +4,8 @@ using System.Text;
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Runtime.Process;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Testing.Tests;
 
@@ -60,7 +60,7 @@ internal sealed class ProcessTarget : IExecutorConformanceTarget, IDisposable
         return task;
     }
 
-    public ValueTask<WorkObservation> ObserveAsync(ApiTask task, CancellationToken cancellationToken)
+    public ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         string file = Seen(task.Id);
         string[] pids = File.Exists(file) ? File.ReadAllLines(file) : [];

@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Simulation;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Testing.Tests.Histories;
@@ -27,7 +26,7 @@ public sealed class FeatureFailureTests
         EachSecond = CompleteAll,
         FindProblem = static history =>
         {
-            int completed = history.State.All<ApiTask>().Count(static t => t.ObservedState() == TaskState.Complete);
+            int completed = history.State.All<ClusterTask>().Count(static t => t.ObservedState() == TaskState.Complete);
             return completed != 5 ? $"{completed} of 5 parts are complete"
                 : history.Cluster.Workload.Started != 5 ? $"{history.Cluster.Workload.Started} tasks were started for 5 parts"
                 : null;
@@ -46,7 +45,7 @@ public sealed class FeatureFailureTests
         EachSecond = CompleteAll,
         FindProblem = static history =>
         {
-            DateTimeOffset[] runs = [.. history.State.All<ApiTask>()
+            DateTimeOffset[] runs = [.. history.State.All<ClusterTask>()
                 .OrderBy(static t => t.GetRun()).Select(static t => t.Meta.CreatedAt.ToDateTimeOffset())];
             return runs.Length < 3 ? $"only {runs.Length} runs have started"
                 : runs.Zip(runs.Skip(1)).All(static pair => MinuteOf(pair.Second) - MinuteOf(pair.First) == 1) ? null
@@ -75,7 +74,7 @@ public sealed class FeatureFailureTests
         FindProblem = static history =>
         {
             string? next = history.State.GetByName<Secret>(Version(2).Annotations.Name)?.Id;
-            int updated = history.State.All<ApiTask>().Count(t => t.ObservedState() == TaskState.Running
+            int updated = history.State.All<ClusterTask>().Count(t => t.ObservedState() == TaskState.Running
                 && t.Spec.ResourceReferences.Any(r => r.ResourceId == next));
             return updated != 3 ? $"{updated} of 3 tasks have the new version"
                 : history.Cluster.Workload.Started != 6 ? $"{history.Cluster.Workload.Started} tasks were started instead of 6"
@@ -121,7 +120,7 @@ public sealed class FeatureFailureTests
         {
             Before = history =>
             {
-                history.TryCall(() => history.Client.Volumes.CreateAsync(Specs.Volume.Create(data, SimulatedStorage.PluginName)));
+                history.TryCall(() => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(data, SimulatedStorage.PluginName)));
                 Create(history, 1, static spec => spec.Task.ResourceReferences.Add(
                     new ResourceReference { ResourceId = data, ResourceType = ResourceType.Volume }));
                 first = Assert.Single(history.Cluster.Workload.Running).Node;

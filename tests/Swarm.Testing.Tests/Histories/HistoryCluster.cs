@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Simulation;
 using Swarm.Store;
 using Swarm.Store.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests.Histories;
 
@@ -168,17 +167,17 @@ internal sealed class HistoryCluster : IDisposable
     private void RequireOneTaskInEachSlot()
     {
         foreach (IGrouping<(string Service, ulong, string), RunningTask> slot in Cluster.Workload.Running
-            .GroupBy(t => (t.ServiceId, t.Slot, t.Slot != 0 || State.Get<ApiTask>(t.TaskId)?.HasFirstSlot() == true ? "" : t.Node)))
+            .GroupBy(t => (t.ServiceId, t.Slot, t.Slot != 0 || State.Get<ClusterTask>(t.TaskId)?.HasFirstSlot() == true ? "" : t.Node)))
         {
             bool startsFirst = State.Get<Service>(slot.Key.Service) is not { } service
                 || service.Spec.Update?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
                 || service.Spec.Rollback?.Order == UpdateConfig.Types.UpdateOrder.StartFirst
-                || slot.Any(t => State.Get<ApiTask>(t.TaskId) is { } task && RebalanceLabels.GetReplaced(task).Length > 0);
+                || slot.Any(t => State.Get<ClusterTask>(t.TaskId) is { } task && RebalanceLabels.GetReplaced(task).Length > 0);
             Require(slot.Count() <= (startsFirst ? 2 : 1), $"{slot.Count()} tasks really run in slot {slot.Key}");
         }
     }
 
-    private string Describe() => string.Join('\n', State.All<ApiTask>().OrderBy(static t => t.ServiceId, StringComparer.Ordinal)
+    private string Describe() => string.Join('\n', State.All<ClusterTask>().OrderBy(static t => t.ServiceId, StringComparer.Ordinal)
         .ThenBy(static t => t.Slot).Select(static t =>
             $"{t.ServiceAnnotations?.Name}.{t.Slot} {t.Id} on {t.NodeId}: {t.ObservedState()}, desired {t.DesiredState} {t.Status?.Err}"));
 }

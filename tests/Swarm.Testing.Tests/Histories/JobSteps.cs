@@ -3,7 +3,6 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Condition = Swarm.Api.RestartPolicy.Types.RestartCondition;
 
 namespace Swarm.Testing.Tests.Histories;
@@ -107,8 +106,8 @@ internal static class JobSteps
 
     private static bool HasEnded(HistoryCluster history, Service job)
     {
-        ApiTask[] tasks = [.. history.State.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
-        IEnumerable<ApiTask> completed = tasks.Where(static t => t.ObservedState() == TaskState.Complete);
+        ClusterTask[] tasks = [.. history.State.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
+        IEnumerable<ClusterTask> completed = tasks.Where(static t => t.ObservedState() == TaskState.Complete);
 
         // A part can be done twice: a lost node completes its task after another node has got a new one.
         bool isComplete = job.Spec.ReplicatedJob is { } replicated

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 using Order = Swarm.Api.UpdateConfig.Types.UpdateOrder;
 
 namespace Swarm.Testing.Tests.Histories;
@@ -46,7 +45,7 @@ public sealed class LeaderFailureTests
         Before = static history => Create(history, 6, Order.StopFirst),
         Request = static client => client.Services.RemoveAsync(Web),
         Repeated = [SwarmErrorCode.NotFound],
-        FindProblem = static history => history.State.All<ApiTask>().Any() ? "tasks are left" : FindDifference(history, tasks: 0),
+        FindProblem = static history => history.State.All<ClusterTask>().Any() ? "tasks are left" : FindDifference(history, tasks: 0),
     }.Run();
 
     private static void Create(HistoryCluster history, ulong replicas, Order order)

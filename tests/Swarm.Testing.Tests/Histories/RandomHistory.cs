@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Testing.Tests.Histories;
 
@@ -130,7 +129,7 @@ internal static class RandomHistory
 
         history.RunFor(IdleTime);
         history.Require(history.Cluster.Workload.Running.Count == 0, $"{history.Cluster.Workload.Running.Count} tasks still run");
-        history.Require(!history.State.All<ApiTask>().Any(), "tasks of removed services are left");
+        history.Require(!history.State.All<ClusterTask>().Any(), "tasks of removed services are left");
 
         VolumeSteps.RemoveAll(history);
         history.RunFor(IdleTime);

@@ -58,7 +58,7 @@ internal static class VolumeSteps
 
         string name = history.NewName("volume");
         history.TryCall(
-            () => history.Client.Volumes.CreateAsync(Specs.Volume.Create(name, SimulatedStorage.PluginName)), SwarmErrorCode.AlreadyExists);
+            () => history.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(name, SimulatedStorage.PluginName)), SwarmErrorCode.AlreadyExists);
         ServiceSpec service = TestWorkload.Service(history.NewName("database"), 1, spec => spec.Task.ResourceReferences.Add(
             new ResourceReference { ResourceId = name, ResourceType = ResourceType.Volume }));
         history.TryCall(() => history.Client.Services.CreateAsync(service), SwarmErrorCode.AlreadyExists);

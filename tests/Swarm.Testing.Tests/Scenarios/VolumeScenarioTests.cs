@@ -114,7 +114,7 @@ public sealed class VolumeScenarioTests
     // Creates a volume and a service with one task that uses it. Returns the id of the volume.
     private string Create(SimulatedCluster cluster, RepeatedCalls calls)
     {
-        string id = calls.Run(() => cluster.Client.Volumes.CreateAsync(Specs.Volume.Create(Data, SimulatedStorage.PluginName))).Id;
+        string id = calls.Run(() => cluster.Client.Volumes.CreateAsync(Specs.VolumeBuilder.Create(Data, SimulatedStorage.PluginName))).Id;
         calls.Run(() => cluster.Client.Services.CreateAsync(TestWorkload.Service("db", replicas: 1, spec =>
         {
             spec.Task.ResourceReferences.Add(new ResourceReference { ResourceId = Data, ResourceType = ResourceType.Volume });

@@ -2,7 +2,6 @@
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Checks;
 
@@ -42,14 +41,14 @@ internal sealed class NetworkCheckExecutor : ExecutorBase
         IReadOnlyCollection<string> knownTaskIds, CancellationToken cancellationToken = default) =>
         _work.ReconcileAsync(knownTaskIds, cancellationToken);
 
-    protected override ITaskController NewController(ApiTask task, ITaskDependencies dependencies)
+    protected override ITaskController NewController(ClusterTask task, ITaskDependencies dependencies)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(dependencies);
 
         // All tasks of a node have the same networks object.
         Volatile.Write(ref _networks, dependencies.Networks);
-        ApiTask work = task.Clone();
+        ClusterTask work = task.Clone();
         work.Spec.Generic.Kind = _work.RuntimeName;
         return _work.CreateController(work, dependencies);
     }

@@ -2,11 +2,11 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Networking.Agent.Containers;
 using Swarm.Networking.Agent.Docker;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Host;
 
@@ -67,7 +67,7 @@ internal sealed class ContainerHost(
 
     /// <summary>Gets the networks that a container must join.</summary>
     /// <exception cref="TaskControllerException">The node cannot connect containers, or does not know a network yet.</exception>
-    public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ApiTask task, CancellationToken cancellationToken) =>
+    public Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken) =>
         WorkingPlugin?.GetNetworksAsync(task, cancellationToken) ?? throw new TaskControllerException(
             $"this node cannot connect containers to networks of the cluster: {_startError ?? "the option NodeNetworksOptions.HasDockerPlugin is false"}");
 

@@ -3,10 +3,10 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Networking.Agent.Containers;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Docker;
 
@@ -80,7 +80,7 @@ internal sealed partial class DockerPlugin(NodeNetworksOptions options, ILogger 
     }
 
     /// <summary>Gets the networks that the container of a task must join.</summary>
-    public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ApiTask task, CancellationToken cancellationToken)
+    public async Task<IReadOnlyList<ContainerNetwork>> GetNetworksAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         List<ContainerNetwork> networks = [];
         foreach (Api.Objects.NetworkAttachment attachment in task.Networks.Where(static n => n.Addresses.Count > 0 && n.Network?.IsNodeLocal() == false))

@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Host;
 
@@ -78,17 +77,17 @@ internal sealed class NodeFiles(string directory)
     public void DeleteContent() => File.Delete(ContentPath);
 
     /// <summary>Reads the tasks with their own namespaces.</summary>
-    public IReadOnlyList<ApiTask> LoadTasks() =>
+    public IReadOnlyList<ClusterTask> LoadTasks() =>
     [
         .. Directory.GetFiles(TasksPath).Where(static f => !f.EndsWith(Incomplete, StringComparison.Ordinal))
-            .Select(static f => Load(f, ApiTask.Parser)).OfType<ApiTask>(),
+            .Select(static f => Load(f, ClusterTask.Parser)).OfType<ClusterTask>(),
     ];
 
     /// <summary>Saves the networks and ports of a task.</summary>
-    public void SaveTask(ApiTask task)
+    public void SaveTask(ClusterTask task)
     {
         // The rest of the task is not needed, and can contain secrets.
-        var saved = new ApiTask { Id = task.Id, Endpoint = task.Endpoint };
+        var saved = new ClusterTask { Id = task.Id, Endpoint = task.Endpoint };
         saved.Networks.AddRange(task.Networks);
         Write(PathOf(task.Id), saved.ToByteArray(), OwnerOnly);
     }

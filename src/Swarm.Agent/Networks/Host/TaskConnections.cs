@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Logging;
+using Swarm.Api.Objects;
 using Swarm.Networking.Agent.Mapping;
 using Swarm.Networking.Overlays;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Host;
 
@@ -28,7 +28,7 @@ internal sealed class TaskConnections(
 
     /// <summary>Creates the network namespace of a task, and connects it.</summary>
     /// <exception cref="TaskControllerException">The task is not connected with all of its networks. The next attempt continues.</exception>
-    public async Task<TaskNamespace> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken)
+    public async Task<TaskNamespace> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         LocalTask local = LocalTask.Create(task, namespaces.GetName(task.Id))!;
         foreach (LocalTaskNetwork network in local.Networks)

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Mapping;
 
@@ -15,7 +15,7 @@ internal sealed record LocalTask(string Id, string Namespace, IReadOnlyList<Loca
 {
     /// <summary>Gets the networks of a task that need a namespace.</summary>
     /// <returns>The task. Null if its processes run in the network of the node.</returns>
-    public static LocalTask? Create(ApiTask task, string namespaceName)
+    public static LocalTask? Create(ClusterTask task, string namespaceName)
     {
         LocalTaskNetwork[] networks =
         [

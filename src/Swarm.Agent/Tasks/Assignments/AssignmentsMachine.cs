@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Action = Swarm.Api.AssignmentChange.Types.AssignmentAction;
-using ApiTask = Swarm.Api.Objects.Task;
 using Item = Swarm.Api.Assignment.ItemOneofCase;
 
 namespace Swarm.Agent.Assignments;
@@ -17,7 +16,7 @@ namespace Swarm.Agent.Assignments;
 internal sealed class AssignmentsMachine
 {
     // The value is null for a task from before a restart, until the first complete message.
-    private readonly SortedDictionary<string, ApiTask?> _tasks = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ClusterTask?> _tasks = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _secrets = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _configs = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, VolumeAssignment> _volumes = new(StringComparer.Ordinal);
@@ -201,7 +200,7 @@ internal abstract record AssignmentOutput
     internal sealed record ConfigUpdated(Config Config) : AssignmentOutput;
 
     /// <summary>A task is new or has changed.</summary>
-    internal sealed record TaskUpdated(ApiTask Task) : AssignmentOutput;
+    internal sealed record TaskUpdated(ClusterTask Task) : AssignmentOutput;
 
     /// <summary>The task is no longer assigned: stop it and clean up.</summary>
     internal sealed record TaskRemoved(string Id) : AssignmentOutput;

@@ -22,7 +22,7 @@ internal sealed class NodeDependencies(ITaskNetworks networks, Func<string, stri
     public ITaskNetworks Networks => networks;
 
     /// <summary>Waits until the cluster volumes of a task are available. Can be called from any thread.</summary>
-    public Func<Api.Objects.Task, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
+    public Func<ClusterTask, CancellationToken, Task> WhenVolumesAvailable { get; init; } = static (_, _) => Task.CompletedTask;
 
     public Secret? GetSecret(string id) => Volatile.Read(ref _secrets).GetValueOrDefault(id);
 

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Assignments;
 
@@ -23,7 +22,7 @@ internal sealed class TaskDependencies(ITaskDependencies node, string taskId) : 
     public string? GetVolumePath(string id) => node.GetVolumePath(id);
 
     /// <summary>Gets the ids under which the node can have the secrets and configs of a task. Empty if the task uses none.</summary>
-    internal static IEnumerable<string> GetIds(ApiTask task)
+    internal static IEnumerable<string> GetIds(ClusterTask task)
     {
         IEnumerable<string> ids = (task.Spec?.ResourceReferences ?? [])
             .Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config).Select(static r => r.ResourceId);

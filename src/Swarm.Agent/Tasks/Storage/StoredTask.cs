@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent;
 
@@ -9,4 +8,4 @@ namespace Swarm.Agent;
 /// <param name="Task">The task as the manager last sent it.</param>
 /// <param name="Status">The last status that the agent observed. Null before the first status.</param>
 /// <param name="IsAssigned">False if the manager removed the assignment and only the cleanup remains.</param>
-public sealed record StoredTask(ApiTask Task, TaskStatus? Status, bool IsAssigned);
+public sealed record StoredTask(ClusterTask Task, ClusterTaskStatus? Status, bool IsAssigned);

@@ -2,7 +2,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Google.Protobuf;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Agent.Tasks;
 
@@ -105,8 +105,8 @@ internal static class TaskStateFormat
             return new TaskStateWrite(id, null);
         }
 
-        ApiTask task = ApiTask.Parser.ParseFrom(input.ReadBytes());
-        TaskStatus? status = parts.HasFlag(Parts.Status) ? TaskStatus.Parser.ParseFrom(input.ReadBytes()) : null;
+        ClusterTask task = ClusterTask.Parser.ParseFrom(input.ReadBytes());
+        ClusterTaskStatus? status = parts.HasFlag(Parts.Status) ? ClusterTaskStatus.Parser.ParseFrom(input.ReadBytes()) : null;
         return new TaskStateWrite(id, new StoredTask(task, status, parts.HasFlag(Parts.Assigned)));
     }
 

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -74,7 +73,7 @@ internal static class NetworkCheckPlan
         NetworkSnapshot state, IReadOnlyList<Network> networks, IReadOnlyList<NetworkCheck> checks)
     {
         var work = new InProcessSpec { Name = RuntimeNames.NetworkCheck, Args = { checks.Select(static c => c.ToString()) } };
-        Specs.ServiceBuilder service = Specs.Service.Global(NetworkDoctor.ServiceName)
+        Specs.ServiceBuilder service = Specs.ServiceBuilder.Global(NetworkDoctor.ServiceName)
             .Runtime(RuntimeNames.NetworkCheck, work)
             .Change(spec => spec.Task.Networks.AddRange(networks.Where(static n => !n.IsIngress())
                 .Select(static n => new NetworkAttachmentConfig { Target = n.Id })))
@@ -88,7 +87,7 @@ internal static class NetworkCheckPlan
         var targets = new List<PublishedPortTarget>();
         foreach (Service service in state.Services.OrderBy(NameOf, StringComparer.Ordinal))
         {
-            ApiTask[] tasks = [.. state.RunningTasksOf(service)];
+            ClusterTask[] tasks = [.. state.RunningTasksOf(service)];
             foreach (PortConfig port in service.Endpoint?.Ports ?? [])
             {
                 if (tasks.Length > 0 && port.Protocol == PortConfig.Types.Protocol.Tcp)
@@ -120,7 +119,7 @@ internal static class NetworkCheckPlan
     }
 
     /// <summary>Gets whether the task of a check has ended, or waits for an address or another resource of the managers.</summary>
-    public static bool HasEnded(ApiTask task) =>
+    public static bool HasEnded(ClusterTask task) =>
         task.ObservedState().IsTerminal() || (task.ObservedState() == TaskState.New && TaskReasons.Of(task).Length > 0);
 
     /// <summary>Gets the name of a service in one network, for example <c>web.front</c>.</summary>
@@ -146,7 +145,7 @@ internal static class NetworkCheckPlan
 
     private static bool IsIngress(PortConfig port) => port.PublishMode == PortConfig.Types.PublishMode.Ingress;
 
-    private static IEnumerable<PublishedPortTarget> GetTargets(NetworkSnapshot state, Service service, PortConfig port, ApiTask[] tasks)
+    private static IEnumerable<PublishedPortTarget> GetTargets(NetworkSnapshot state, Service service, PortConfig port, ClusterTask[] tasks)
     {
         if (IsIngress(port) && PublishOptions.Get(service.Spec?.Annotations, port).HostAddress is { } separate)
         {
@@ -176,7 +175,7 @@ internal static class NetworkCheckPlan
     }
 
     // If the service sets no port, the node selects it and reports it.
-    private static uint FindHostPort(ApiTask task, PortConfig port) => port.PublishedPort > 0 ? port.PublishedPort
+    private static uint FindHostPort(ClusterTask task, PortConfig port) => port.PublishedPort > 0 ? port.PublishedPort
         : (task.Status?.PortStatus?.Ports ?? []).FirstOrDefault(p => p.TargetPort == port.TargetPort && p.Protocol == port.Protocol)
             ?.PublishedPort ?? 0;
 }

@@ -3,7 +3,6 @@ using System.Globalization;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -99,9 +98,9 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
             NetworkCheckPlan.CreateService(state, networks, NetworkCheckPlan.CreateChecks(state, networks)), cancellationToken);
         try
         {
-            Dictionary<string, ApiTask> tasks = await WaitForTasksAsync(service, nodes, timeout, cancellationToken);
+            Dictionary<string, ClusterTask> tasks = await WaitForTasksAsync(service, nodes, timeout, cancellationToken);
             ILookup<string, NetworkCheckResult> results = await ReadResultsAsync(service, cancellationToken);
-            return [.. nodes.Select(node => tasks.TryGetValue(node.Id, out ApiTask? task)
+            return [.. nodes.Select(node => tasks.TryGetValue(node.Id, out ClusterTask? task)
                 ? new NodeCheckResults(node, GetError(task, timeout), [.. results[task.Id]])
                 {
                     IsWaiting = task.ObservedState() < TaskState.Assigned && TaskReasons.Of(task).Length > 0,
@@ -132,15 +131,15 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
 
     // Waits until the task of each node has ended, or cannot start because a network has no free address.
     // After the time limit, returns the tasks as they are.
-    private async Task<Dictionary<string, ApiTask>> WaitForTasksAsync(
+    private async Task<Dictionary<string, ClusterTask>> WaitForTasksAsync(
         string service, Node[] nodes, TimeSpan timeout, CancellationToken cancellationToken)
     {
         long start = _time.GetTimestamp();
         while (true)
         {
-            Dictionary<string, ApiTask> tasks = (await client.Tasks.ListAsync(new() { ServiceIds = { service } }, cancellationToken))
+            Dictionary<string, ClusterTask> tasks = (await client.Tasks.ListAsync(new() { ServiceIds = { service } }, cancellationToken))
                 .GroupBy(static t => t.NodeId).ToDictionary(static t => t.Key, static t => t.First());
-            if (Array.TrueForAll(nodes, n => tasks.TryGetValue(n.Id, out ApiTask? task) && NetworkCheckPlan.HasEnded(task))
+            if (Array.TrueForAll(nodes, n => tasks.TryGetValue(n.Id, out ClusterTask? task) && NetworkCheckPlan.HasEnded(task))
                 || _time.GetElapsedTime(start) >= timeout)
             {
                 return tasks;
@@ -165,7 +164,7 @@ public sealed class NetworkDoctor(SwarmClient client, TimeProvider? time = null)
         return results.ToLookup(static r => r.Task, static r => r.Result);
     }
 
-    private static string GetError(ApiTask task, TimeSpan timeout) => task.ObservedState() switch
+    private static string GetError(ClusterTask task, TimeSpan timeout) => task.ObservedState() switch
     {
         TaskState.Complete => "",
         var state when state.IsTerminal() => TaskReasons.Of(task) is { Length: > 0 } reason ? reason : "its task was stopped",

@@ -3,7 +3,6 @@ using System.Net;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -11,7 +10,7 @@ namespace Swarm.Client;
 /// <param name="Node">The node.</param>
 /// <param name="Task">The task. Null for a balancer.</param>
 /// <param name="IsEncrypted">Whether the network encrypts traffic between nodes.</param>
-internal sealed record AddressOwner(Node Node, ApiTask? Task, bool IsEncrypted = false);
+internal sealed record AddressOwner(Node Node, ClusterTask? Task, bool IsEncrypted = false);
 
 /// <summary>The state of a cluster at the start of a check, as far as networks need it. Immutable and thread-safe.</summary>
 /// <param name="Nodes">All nodes.</param>
@@ -23,7 +22,7 @@ internal sealed record NetworkSnapshot(
     IReadOnlyList<Node> Nodes,
     IReadOnlyList<Network> Networks,
     IReadOnlyList<Service> Services,
-    IReadOnlyList<ApiTask> Tasks,
+    IReadOnlyList<ClusterTask> Tasks,
     uint TunnelPort = DataPath.DefaultPort)
 {
     /// <summary>Gets the nodes that work, ordered by name.</summary>
@@ -39,7 +38,7 @@ internal sealed record NetworkSnapshot(
         Networks.FirstOrDefault(n => n.IsIngress() && RunningTasks.Any(t => t.Networks.Any(a => a.Network?.Id == n.Id)));
 
     /// <summary>Gets the tasks that run and should run.</summary>
-    public IEnumerable<ApiTask> RunningTasks =>
+    public IEnumerable<ClusterTask> RunningTasks =>
         Tasks.Where(static t => t.DesiredState == TaskState.Running && t.ObservedState() == TaskState.Running);
 
     /// <summary>
@@ -67,7 +66,7 @@ internal sealed record NetworkSnapshot(
     /// <summary>Creates the same state without a network.</summary>
     public NetworkSnapshot Without(Network network) => this with { Networks = [.. Networks.Where(n => n.Id != network.Id)] };
 
-    public IEnumerable<ApiTask> RunningTasksOf(Service service) => RunningTasks.Where(t => t.ServiceId == service.Id);
+    public IEnumerable<ClusterTask> RunningTasksOf(Service service) => RunningTasks.Where(t => t.ServiceId == service.Id);
 
     /// <summary>Gets the addresses that must respond in some networks: those of running tasks, and those of working nodes.</summary>
     /// <returns>The owners by address, ordered by the text of the address.</returns>
@@ -82,7 +81,7 @@ internal sealed record NetworkSnapshot(
             Add(node.Attachments, new AddressOwner(node, null));
         }
 
-        foreach (ApiTask task in RunningTasks.Where(t => ready.ContainsKey(t.NodeId)))
+        foreach (ClusterTask task in RunningTasks.Where(t => ready.ContainsKey(t.NodeId)))
         {
             Add(task.Networks, new AddressOwner(ready[task.NodeId], task));
         }

@@ -2,7 +2,6 @@
 using System.Globalization;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Client;
 
@@ -102,7 +101,7 @@ internal static class PathDiagnosis
                 continue;
             }
 
-            ApiTask receiver = missing[0].Task!;
+            ClusterTask receiver = missing[0].Task!;
             string task = receiver.Spec?.Attachment is null ? $"task {TaskNaming.Name(receiver)}" : AttachedContainer.Describe(receiver);
             string node = NameText.Of(missing[0].To);
             string[] from = [.. missing.Select(static s => NameText.Of(s.From)).Distinct().Order(StringComparer.Ordinal)];
@@ -114,7 +113,7 @@ internal static class PathDiagnosis
     }
 
     // The cluster cannot replace the container of a user.
-    private static NetworkProblem DescribeBroken(ApiTask receiver, string task, string node)
+    private static NetworkProblem DescribeBroken(ClusterTask receiver, string task, string node)
     {
         string description = $"the {task} on {node} has lost its connection to its networks";
         return receiver.Spec?.Attachment is not null
@@ -150,7 +149,7 @@ internal static class PathDiagnosis
         .ThenBy(static p => NameText.Of(p.Other), StringComparer.Ordinal);
 
     /// <summary>The packets from one node to one address.</summary>
-    private sealed record Sent(Node From, Node To, ApiTask? Task, NetworkCheckResult Result, bool IsEncrypted)
+    private sealed record Sent(Node From, Node To, ClusterTask? Task, NetworkCheckResult Result, bool IsEncrypted)
     {
         public bool IsLost => Result.Value.Length == 0;
 

@@ -8,9 +8,10 @@ using Swarm.Core;
 namespace Swarm.Specs;
 
 /// <summary>
-/// Builds the spec of a network. Create a builder with <see cref="Network"/>. You can use a builder wherever a <see cref="NetworkSpec"/> is
+/// Builds the spec of a network. You can use a builder wherever a <see cref="NetworkSpec"/> is
 /// required. Not thread-safe.
 /// </summary>
+/// <example><c>NetworkBuilder.Overlay("back").Subnet("10.5.0.0/24").Attachable()</c></example>
 public sealed class NetworkBuilder
 {
     private readonly NetworkSpec _spec;
@@ -20,6 +21,18 @@ public sealed class NetworkBuilder
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
     /// <param name="builder">The builder.</param>
     public static implicit operator NetworkSpec(NetworkBuilder builder) => builder.Build();
+
+    /// <summary>Creates a network that connects tasks on all nodes.</summary>
+    /// <param name="name">The name: up to 63 letters, digits, '-' and '_'.</param>
+    /// <returns>A builder. Without further settings, the cluster selects the addresses.</returns>
+    public static NetworkBuilder Overlay(string name) => Create(name, new NetworkSpec());
+
+    /// <summary>
+    /// Creates the network for published ports. Each new cluster has this network, so use this method only after you removed it.
+    /// </summary>
+    /// <param name="name">The name. Default: <c>ingress</c>.</param>
+    /// <returns>A builder.</returns>
+    public static NetworkBuilder Ingress(string name = NetworkObjects.Ingress) => Create(name, new NetworkSpec { Ingress = true });
 
     /// <summary>Builds and validates the spec.</summary>
     /// <returns>A new message. Later changes of this builder do not change it.</returns>
@@ -130,5 +143,13 @@ public sealed class NetworkBuilder
     {
         (_spec.Annotations ??= new Annotations()).Labels[name] = value;
         return this;
+    }
+
+    private static NetworkBuilder Create(string name, NetworkSpec spec)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        spec.Annotations = new Annotations { Name = name };
+        spec.DriverConfig = new Driver { Name = NetworkObjects.Overlay };
+        return new NetworkBuilder(spec);
     }
 }

@@ -7,9 +7,10 @@ using Sharing = Swarm.Api.VolumeAccessMode.Types.Sharing;
 namespace Swarm.Specs;
 
 /// <summary>
-/// Builds the spec of a cluster volume. Create a builder with <see cref="Volume.Create"/>. You can use a builder wherever a
+/// Builds the spec of a cluster volume. You can use a builder wherever a
 /// <see cref="VolumeSpec"/> is required. Not thread-safe.
 /// </summary>
+/// <example><c>VolumeBuilder.Create("data", driver: "nfs").Size("10g").AllNodes()</c></example>
 public sealed class VolumeBuilder
 {
     private readonly VolumeSpec _spec;
@@ -19,6 +20,22 @@ public sealed class VolumeBuilder
     /// <summary>Builds the spec. See <see cref="Build"/>.</summary>
     /// <param name="builder">The builder.</param>
     public static implicit operator VolumeSpec(VolumeBuilder builder) => builder.Build();
+
+    /// <summary>Creates a volume. A storage plugin provides it, and tasks on all nodes with this plugin can use it.</summary>
+    /// <param name="name">The name: up to 64 letters, digits, '-', '_' and '.'.</param>
+    /// <param name="driver">The name of the storage plugin.</param>
+    /// <returns>A builder. Without further settings, only one task at a time can use the volume, as a file system.</returns>
+    public static VolumeBuilder Create(string name, string driver)
+    {
+        ArgumentNullException.ThrowIfNull(name);
+        ArgumentNullException.ThrowIfNull(driver);
+        return new VolumeBuilder(new VolumeSpec
+        {
+            Annotations = new Annotations { Name = name },
+            Driver = new Driver { Name = driver },
+            AccessMode = new VolumeAccessMode { Mount = new VolumeAccessMode.Types.MountVolume() },
+        });
+    }
 
     /// <summary>Builds and validates the spec.</summary>
     /// <returns>A new message. Later changes of this builder do not change it.</returns>

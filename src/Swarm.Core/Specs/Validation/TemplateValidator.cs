@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Specs;
 
@@ -104,7 +103,7 @@ internal static class TemplateValidator
     }
 
     // The labels of the service are known. All other fields exist for each task, and their values do not matter here.
-    private static ApiTask Sample(ServiceSpec spec) => new() { Spec = spec.Task, ServiceAnnotations = spec.Annotations };
+    private static ClusterTask Sample(ServiceSpec spec) => new() { Spec = spec.Task, ServiceAnnotations = spec.Annotations };
 
     private static IEnumerable<string> Environment(TaskSpec task) => task.Container?.Env ?? Process(task)?.Env ?? [];
 

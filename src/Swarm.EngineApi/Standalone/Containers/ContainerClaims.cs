@@ -2,10 +2,10 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.EngineApi.Json;
 using Swarm.Runtime;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
@@ -36,7 +36,7 @@ internal static class ContainerClaims
         }
 
         variables.RemoveAll(static v => v.AsText().StartsWith(ClaimedResources.VariablePrefix, StringComparison.Ordinal));
-        foreach (string variable in ClaimedResources.ToVariables(new ApiTask { AssignedGenericResources = { claims } }))
+        foreach (string variable in ClaimedResources.ToVariables(new ClusterTask { AssignedGenericResources = { claims } }))
         {
             variables.Add((JsonNode?)variable);
         }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Http;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.EngineApi.Standalone.Images;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
@@ -20,7 +20,7 @@ internal static class ContainerCreation
         (string engine, string name) = StandaloneRequests.SplitReference(request.Query("name").TrimStart('/'));
         List<EngineCondition> conditions = await cluster.FindConditionsAsync(request, body, engine);
         using NameReservation nameReservation = await cluster.ReserveNameAsync(name, request.Aborted);
-        ApiTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), body.Json, body.Json["HostConfig"]);
+        ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), body.Json, body.Json["HostConfig"]);
         AddPlatform(task, request.Query("platform"));
         (string address, IReadOnlyList<GenericResource> claims) =
             cluster.Use(state => state.Place(task, conditions, cluster.Time.GetUtcNow()));
@@ -48,7 +48,7 @@ internal static class ContainerCreation
     }
 
     // The form is linux/arm64/v8, linux or arm64.
-    private static void AddPlatform(ApiTask task, string text)
+    private static void AddPlatform(ClusterTask task, string text)
     {
         if (text.Length == 0)
         {

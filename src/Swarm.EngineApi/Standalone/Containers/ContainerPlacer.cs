@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Engines;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
@@ -77,7 +76,7 @@ internal sealed class ContainerPlacer
     /// <param name="now">The current time.</param>
     /// <returns>The decision, with the id of the engine and the claims of the plugins.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
-    public PlacementDecision Place(ApiTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
+    public PlacementDecision Place(ClusterTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
     {
         HashSet<string> allowed = [.. Nodes.Nodes.Where(static n => n.IsReady).Select(static n => n.Id)];
         if (allowed.Count == 0)
@@ -130,9 +129,9 @@ internal sealed class ContainerPlacer
 
     private string GetName(string engineId) => Nodes.TryGetNode(engineId, out NodeInfo? node) ? node.Node.Description.Hostname : engineId;
 
-    private PlacementDecision Decide(ApiTask container, HashSet<string> engines, DateTimeOffset now)
+    private PlacementDecision Decide(ClusterTask container, HashSet<string> engines, DateTimeOffset now)
     {
-        ApiTask task = container.Clone();
+        ClusterTask task = container.Clone();
         task.Status.State = TaskState.Pending;
         _conditions.Engines = engines;
         if (_strategy == PlacementStrategy.BinPack)
@@ -144,7 +143,7 @@ internal sealed class ContainerPlacer
     }
 
     // Null if no engine is suitable. Then the ordinary decision explains why.
-    private PlacementDecision? DecideRandomly(ApiTask task, HashSet<string> engines, DateTimeOffset now)
+    private PlacementDecision? DecideRandomly(ClusterTask task, HashSet<string> engines, DateTimeOffset now)
     {
         PlacementDecision[] suitable = [.. engines.Order(StringComparer.Ordinal)
             .Select(engine => _placer.Check(task.WithNodeId(engine)))

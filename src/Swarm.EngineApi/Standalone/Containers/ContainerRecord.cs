@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Swarm.Api.Objects;
 using Swarm.EngineApi.Json;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
@@ -31,7 +31,7 @@ internal sealed record ContainerRecord
     public required IReadOnlyDictionary<string, string> Labels { get; init; }
 
     /// <summary>Gets the description of the container for the scheduler.</summary>
-    public required ApiTask Task { get; init; }
+    public required ClusterTask Task { get; init; }
 
     /// <summary>Gets whether the container needs resources. A new container will start soon, so it counts, too.</summary>
     public bool IsActive => State is not ("exited" or "dead" or "removing");

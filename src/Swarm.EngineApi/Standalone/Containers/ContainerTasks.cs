@@ -4,8 +4,6 @@ using System.Text.Json.Nodes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.EngineApi.Json;
-using ApiTask = Swarm.Api.Objects.Task;
-using TaskStatus = Swarm.Api.Objects.TaskStatus;
 
 namespace Swarm.EngineApi.Standalone.Containers;
 
@@ -23,15 +21,15 @@ internal static class ContainerTasks
     /// <param name="id">The id of the container.</param>
     /// <param name="config">The configuration: the body of a create request, or <c>Config</c> of an existing container.</param>
     /// <param name="host">The part <c>HostConfig</c>.</param>
-    public static ApiTask Create(string id, JsonNode? config, JsonNode? host)
+    public static ClusterTask Create(string id, JsonNode? config, JsonNode? host)
     {
         SortedDictionary<string, string> labels = config.GetLabels();
-        var task = new ApiTask
+        var task = new ClusterTask
         {
             Id = id,
             ServiceId = GetService(labels),
             ServiceAnnotations = new Annotations { Labels = { labels } },
-            Status = new TaskStatus { State = TaskState.Running },
+            Status = new ClusterTaskStatus { State = TaskState.Running },
             DesiredState = TaskState.Running,
             AssignedGenericResources = { ContainerClaims.Read(labels) },
             Spec = new TaskSpec

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Engines;
 
@@ -152,7 +152,7 @@ internal sealed class EngineTable(ContainerPlacer placer)
     /// <returns>The address of the engine, and the things that placement plugins selected for the container.</returns>
     /// <exception cref="EngineApiException">No engine is suitable. The text contains the reasons.</exception>
     public (string Address, IReadOnlyList<GenericResource> Claims) Place(
-        ApiTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
+        ClusterTask container, IReadOnlyList<EngineCondition> conditions, DateTimeOffset now)
     {
         PlacementDecision decision = placer.Place(container, conditions, now);
         return (_engines[decision.NodeId].Address, decision.Claims);

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json.Nodes;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Json;
 using Swarm.EngineApi.Standalone.Containers;
 using Swarm.EngineApi.Standalone.Engines;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.EngineApi.Standalone.Objects;
 
@@ -59,7 +59,7 @@ internal sealed class ObjectCreation(StandaloneCluster cluster) : IDisposable
     private EngineMember Select(JsonObject json, string driverType, List<EngineCondition> conditions)
     {
         JsonObject host = driverType == "Volume" ? new JsonObject { ["VolumeDriver"] = json.GetText("Driver") } : new JsonObject();
-        ApiTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), json, host);
+        ClusterTask task = ContainerTasks.Create(SystemIdGenerator.Instance.NewId(), json, host);
         return cluster.GetMember(cluster.Use(state =>
         {
             string address = state.Place(task, conditions, cluster.Time.GetUtcNow()).Address;

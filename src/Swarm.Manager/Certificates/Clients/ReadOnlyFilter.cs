@@ -5,7 +5,6 @@ using Grpc.Core.Interceptors;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Rpc;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -101,7 +100,7 @@ internal sealed class ReadOnlyFilter : Interceptor
 
     private static ServiceSpec? WithoutCredentials(ServiceSpec? spec) => spec?.WithTask(WithoutCredentials(spec.Task));
 
-    private static ApiTask WithoutCredentials(ApiTask task) => task.WithSpec(WithoutCredentials(task.Spec));
+    private static ClusterTask WithoutCredentials(ClusterTask task) => task.WithSpec(WithoutCredentials(task.Spec));
 
     private static TaskSpec? WithoutCredentials(TaskSpec? spec) =>
         spec?.Container?.PullOptions is null ? spec : spec.WithContainer(spec.Container.WithPullOptions(null));

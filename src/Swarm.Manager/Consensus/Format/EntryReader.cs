@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
@@ -56,25 +56,25 @@ internal ref struct EntryReader
         return StoreAction.Parser.ParseFrom(action);
     }
 
-    private ApiTask ReadTask(ReadOnlySpan<byte> task)
+    private ClusterTask ReadTask(ReadOnlySpan<byte> task)
     {
         var fields = new ProtobufFields(task);
         while (fields.MoveNext())
         {
-            if (fields.IsMessage(ApiTask.SpecFieldNumber))
+            if (fields.IsMessage(ClusterTask.SpecFieldNumber))
             {
                 // The protobuf format allows a second spec. Then the parser must merge both.
-                var result = new ApiTask();
+                var result = new ClusterTask();
                 result.MergeFrom(task[..fields.Start]);
                 result.MergeFrom(task[fields.End..]);
-                return result.Spec is null ? WithSpec(result, fields.Content) : ApiTask.Parser.ParseFrom(task);
+                return result.Spec is null ? WithSpec(result, fields.Content) : ClusterTask.Parser.ParseFrom(task);
             }
         }
 
-        return ApiTask.Parser.ParseFrom(task);
+        return ClusterTask.Parser.ParseFrom(task);
     }
 
-    private ApiTask WithSpec(ApiTask task, ReadOnlySpan<byte> spec)
+    private ClusterTask WithSpec(ClusterTask task, ReadOnlySpan<byte> spec)
     {
         if (_spec is null || !spec.SequenceEqual(_specBytes))
         {

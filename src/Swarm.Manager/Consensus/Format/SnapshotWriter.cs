@@ -3,7 +3,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager;
@@ -93,7 +92,7 @@ internal static class SnapshotFields
         new(StoreSnapshot.NodesFieldNumber, Node.Parser, static state => state.All<Node>()),
         new(StoreSnapshot.ServicesFieldNumber, Service.Parser, static state => state.All<Service>()),
         new(StoreSnapshot.NetworksFieldNumber, Network.Parser, static state => state.All<Network>()),
-        new(StoreSnapshot.TasksFieldNumber, ApiTask.Parser, static state => state.All<ApiTask>()),
+        new(StoreSnapshot.TasksFieldNumber, ClusterTask.Parser, static state => state.All<ClusterTask>()),
         new(StoreSnapshot.ClustersFieldNumber, Cluster.Parser, static state => state.All<Cluster>()),
         new(StoreSnapshot.SecretsFieldNumber, Secret.Parser, static state => state.All<Secret>()),
         new(StoreSnapshot.ResourcesFieldNumber, Resource.Parser, static state => state.All<Resource>()),

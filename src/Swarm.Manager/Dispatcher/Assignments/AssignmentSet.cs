@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.VolumePublishStatus.Types.State;
 
 namespace Swarm.Manager;
@@ -18,7 +17,7 @@ namespace Swarm.Manager;
 /// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
 internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null)
 {
-    private readonly Dictionary<string, ApiTask> _sentTasks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ClusterTask> _sentTasks = new(StringComparer.Ordinal);
     private readonly Dictionary<DependencyKey, IMessage> _sentDependencies = [];
 
     // The key is the id of a task or a volume.
@@ -53,7 +52,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
             _markedTasks.Add(id);
         }
 
-        foreach (ApiTask task in view.TasksByNode(nodeId))
+        foreach (ClusterTask task in view.TasksByNode(nodeId))
         {
             _markedTasks.Add(task.Id);
         }
@@ -100,7 +99,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     {
         foreach (string id in _markedTasks)
         {
-            ApiTask? task = view.Get<ApiTask>(id);
+            ClusterTask? task = view.Get<ClusterTask>(id);
             IReadOnlyList<DependencyKey> now =
                 TaskAssignments.IsSentTo(task, nodeId) && TaskAssignments.NeedsDependencies(task!)
                     ? Dependencies(task!, view, mayRun: complete)
@@ -150,7 +149,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         var running = new List<string>();
         foreach (string id in _markedTasks)
         {
-            if (view.Get<ApiTask>(id) is { } task && TaskAssignments.IsSentTo(task, nodeId)
+            if (view.Get<ClusterTask>(id) is { } task && TaskAssignments.IsSentTo(task, nodeId)
                 && task.ObservedState() is >= TaskState.Accepted and <= TaskState.Running && !IsWaitingForDriver(task))
             {
                 running.Add(id);
@@ -172,11 +171,11 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     // desired state of a task never goes back.
     private void HoldOtherTasks(IStoreReader view, Page page)
     {
-        foreach (ApiTask task in view.TasksByNode(nodeId))
+        foreach (ClusterTask task in view.TasksByNode(nodeId))
         {
             if (TaskAssignments.IsSentTo(task, nodeId) && !_sentTasks.ContainsKey(task.Id))
             {
-                ApiTask held = task.WithDesiredState(TaskState.Assigned);
+                ClusterTask held = task.WithDesiredState(TaskState.Assigned);
                 page.TryAdd(Change(new Assignment { Task = held }, AssignmentChange.Types.AssignmentAction.Update), force: true);
                 _sentTasks.Add(task.Id, held);
             }
@@ -240,12 +239,12 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
 
     private bool TakeTask(IStoreReader view, string id, Page page, bool force)
     {
-        ApiTask? current = view.Get<ApiTask>(id);
+        ClusterTask? current = view.Get<ClusterTask>(id);
         if (!TaskAssignments.IsSentTo(current, nodeId))
         {
             if (_sentTasks.ContainsKey(id))
             {
-                var gone = new Assignment { Task = new ApiTask { Id = id } };
+                var gone = new Assignment { Task = new ClusterTask { Id = id } };
                 if (!page.TryAdd(Change(gone, AssignmentChange.Types.AssignmentAction.Remove), force))
                 {
                     return false;
@@ -257,7 +256,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
             return true;
         }
 
-        if (_sentTasks.TryGetValue(id, out ApiTask? sent) && TaskAssignments.SameForNode(sent, current!))
+        if (_sentTasks.TryGetValue(id, out ClusterTask? sent) && TaskAssignments.SameForNode(sent, current!))
         {
             return true;
         }
@@ -277,17 +276,17 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         return true;
     }
 
-    private IReadOnlyList<DependencyKey> Dependencies(ApiTask task, IStoreReader view, bool mayRun)
+    private IReadOnlyList<DependencyKey> Dependencies(ClusterTask task, IStoreReader view, bool mayRun)
     {
         IReadOnlyList<DependencyKey> keys = TaskAssignments.Dependencies(task);
         return secrets?.Resolve(task, keys, view, mayRun) ?? keys;
     }
 
     // Agents of SwarmKit fail a task if one of its secrets is missing when it starts.
-    private bool IsWaitingForDriver(ApiTask task) =>
+    private bool IsWaitingForDriver(ClusterTask task) =>
         task.ObservedState() < TaskState.Running && task.DesiredState <= TaskState.Complete && secrets?.IsWaiting(task.Id) == true;
 
-    private static bool IsRejected(ApiTask task) =>
+    private static bool IsRejected(ClusterTask task) =>
         task.ObservedState() == TaskState.Rejected && task.DesiredState <= TaskState.Complete;
 
     private static bool SameContent(IMessage a, IMessage b) => (a, b) switch

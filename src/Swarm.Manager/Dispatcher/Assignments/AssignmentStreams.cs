@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -93,7 +92,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     }
 
     /// <summary>Marks a changed task for its node, unless the change does not matter to the node.</summary>
-    public void OnTaskChanged(ApiTask? before, ApiTask? after)
+    public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
         if (before is not null && after is not null && IsSameForNode(before, after)
             && _byNode.GetValueOrDefault(after.NodeId)?.Set.IsHeld(after.Id) != true)
@@ -133,7 +132,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     }
 
     /// <summary>Marks a task that waited for the data of a secret.</summary>
-    public void OnSecretReady(ApiTask task) => MarkTask(task);
+    public void OnSecretReady(ClusterTask task) => MarkTask(task);
 
     /// <summary>Sends the marked changes, or sets timers to send them later.</summary>
     public void Flush(IStoreReader view, DateTimeOffset now) => _markedNodes.RemoveWhere(nodeId =>
@@ -166,7 +165,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     }
 
     // A node receives a task when the task is ASSIGNED. When the task has ended, the node no longer needs its secrets and configs.
-    private static bool IsSameForNode(ApiTask before, ApiTask after) =>
+    private static bool IsSameForNode(ClusterTask before, ClusterTask after) =>
         before.NodeId == after.NodeId
         && before.ObservedState() >= TaskState.Assigned == after.ObservedState() >= TaskState.Assigned
         && before.ObservedState().IsTerminal() == after.ObservedState().IsTerminal()
@@ -179,7 +178,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         _timers.Cancel(stream.NodeId);
     }
 
-    private void MarkTask(ApiTask? task)
+    private void MarkTask(ClusterTask? task)
     {
         if (task is not null && _byNode.TryGetValue(task.NodeId, out AssignmentStream? stream))
         {

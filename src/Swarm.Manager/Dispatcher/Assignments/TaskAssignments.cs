@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -12,14 +12,14 @@ internal readonly record struct DependencyKey(ResourceType Kind, string Id);
 internal static class TaskAssignments
 {
     /// <summary>Checks whether a node must receive this task, because the task is assigned to it.</summary>
-    public static bool IsSentTo(ApiTask? task, string nodeId) =>
+    public static bool IsSentTo(ClusterTask? task, string nodeId) =>
         task is not null && task.NodeId == nodeId && task.ObservedState() >= TaskState.Assigned;
 
     /// <summary>Checks whether the task still needs its secrets and configs.</summary>
-    public static bool NeedsDependencies(ApiTask task) => !task.ObservedState().IsTerminal();
+    public static bool NeedsDependencies(ClusterTask task) => !task.ObservedState().IsTerminal();
 
     /// <summary>Returns the secrets and configs of a task, without duplicates, in the order of the spec.</summary>
-    public static IReadOnlyList<DependencyKey> Dependencies(ApiTask task)
+    public static IReadOnlyList<DependencyKey> Dependencies(ClusterTask task)
     {
         if (task.Spec is not { } spec)
         {
@@ -59,7 +59,7 @@ internal static class TaskAssignments
     }
 
     /// <summary>Checks whether two versions of a task are equal for their node. Ignores the status and the metadata of the store.</summary>
-    public static bool SameForNode(ApiTask a, ApiTask b) =>
+    public static bool SameForNode(ClusterTask a, ClusterTask b) =>
         ReferenceEquals(a, b)
         || (a.DesiredState == b.DesiredState
             && a.NodeId == b.NodeId

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -177,7 +176,7 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     {
         var chunk = new List<string>();
         int bytes = 0;
-        foreach (ApiTask task in view.TasksByNode(nodeId).Where(DispatcherCommand.OrphanTasks.CanBeOrphaned))
+        foreach (ClusterTask task in view.TasksByNode(nodeId).Where(DispatcherCommand.OrphanTasks.CanBeOrphaned))
         {
             int size = task.CalculateSize();
             if (chunk.Count > 0 && (chunk.Count >= options.MaxWriteItems || bytes + size > DispatcherOptions.MaxWriteBytes))

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Specs;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -40,7 +39,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     /// <param name="mayRun">Whether the node may have received the task from the last leader. Then an error of the driver does not reject
     /// the task before <see cref="OnReported"/>.</param>
     /// <returns>The same list if no secret has a driver.</returns>
-    public IReadOnlyList<DependencyKey> Resolve(ApiTask task, IReadOnlyList<DependencyKey> dependencies, IStoreReader view, bool mayRun)
+    public IReadOnlyList<DependencyKey> Resolve(ClusterTask task, IReadOnlyList<DependencyKey> dependencies, IStoreReader view, bool mayRun)
     {
         DependencyKey[]? resolved = null;
         for (int i = 0; i < dependencies.Count; i++)
@@ -80,14 +79,14 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     /// <param name="view">The latest state.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The task that can continue. Null if there is none.</returns>
-    public ApiTask? OnResponse(long request, ByteString data, string? error, IStoreReader view, DateTimeOffset now)
+    public ClusterTask? OnResponse(long request, ByteString data, string? error, IStoreReader view, DateTimeOffset now)
     {
         if (!_inFlight.Remove(request, out string? key))
         {
             return null;
         }
 
-        ApiTask? task = _entries.TryGetValue(key, out Entry? entry) ? view.Get<ApiTask>(entry.TaskId) : null;
+        ClusterTask? task = _entries.TryGetValue(key, out Entry? entry) ? view.Get<ClusterTask>(entry.TaskId) : null;
         if (entry is not null && task is not null && view.Get<Secret>(entry.SecretId) is { } secret)
         {
             error ??= data.Length is > 0 and < SpecValidator.SecretBytesLimit
@@ -109,7 +108,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     }
 
     /// <summary>Deletes the data of a task that no longer needs it.</summary>
-    public void OnTaskChanged(ApiTask? before, ApiTask? after)
+    public void OnTaskChanged(ClusterTask? before, ClusterTask? after)
     {
         if ((before ?? after) is { } task && (after is null || !TaskAssignments.NeedsDependencies(after))
             && _keysByTask.Remove(task.Id, out List<string>? keys))
@@ -154,7 +153,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         _retries.Clear();
     }
 
-    private void Request(string key, string secretId, ApiTask task, IStoreReader view, bool mayRun)
+    private void Request(string key, string secretId, ClusterTask task, IStoreReader view, bool mayRun)
     {
         if (_entries.TryAdd(key, new Entry(secretId, task.Id) { MayRun = mayRun }))
         {
@@ -174,7 +173,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
         while (_inFlight.Count < options.MaxSecretRequests && _waiting.TryDequeue(out string? key))
         {
             if (_entries.TryGetValue(key, out Entry? entry)
-                && view.Get<Secret>(entry.SecretId) is { } secret && view.Get<ApiTask>(entry.TaskId) is { } task)
+                && view.Get<Secret>(entry.SecretId) is { } secret && view.Get<ClusterTask>(entry.TaskId) is { } task)
             {
                 _inFlight.Add(++_lastRequest, key);
                 outputs.Add(new DispatcherOutput.RequestSecret(_lastRequest, secret.Spec, task));
@@ -184,7 +183,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
 
     // A task that its node has not started is rejected. So its service shows the reason, and the restart policy decides what happens next.
     // A task that the node already runs can continue without the data: its node received it from the last leader.
-    private void Fail(string key, ApiTask task, string reason, DateTimeOffset now)
+    private void Fail(string key, ClusterTask task, string reason, DateTimeOffset now)
     {
         if (!_entries[key].MayRun && DispatcherCommand.RejectTask.CanBeRejected(task))
         {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
@@ -13,5 +13,5 @@ public interface ISecretDriver
     /// <param name="cancellationToken">Cancelled when the time for the call has ended, or when the manager stops.</param>
     /// <returns>The data: at least 1 byte, and less than 500 KiB.</returns>
     /// <exception cref="Exception">The driver cannot provide the secret. The message becomes the error of the task.</exception>
-    Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ApiTask task, CancellationToken cancellationToken);
+    Task<ReadOnlyMemory<byte>> GetSecretAsync(SecretSpec secret, ClusterTask task, CancellationToken cancellationToken);
 }

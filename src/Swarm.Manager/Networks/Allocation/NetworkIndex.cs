@@ -4,7 +4,6 @@ using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Allocation;
 
@@ -181,7 +180,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     private const string NodesSuffix = "/nodes";
 
     // The tasks that own addresses. A task owns them until its work has ended.
-    private readonly Dictionary<string, ApiTask> _tasks = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ClusterTask> _tasks = new(StringComparer.Ordinal);
 
     // The networks that the tasks of each node use.
     private readonly Dictionary<string, SortedSet<string>> _needs = new(StringComparer.Ordinal);
@@ -219,9 +218,9 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     public bool HasTask(string id) => _tasks.ContainsKey(id);
 
     /// <summary>Sets the current version of a task that owns addresses. Null means that its work has ended.</summary>
-    public void SetTask(string id, ApiTask? task)
+    public void SetTask(string id, ClusterTask? task)
     {
-        _tasks.Remove(id, out ApiTask? before);
+        _tasks.Remove(id, out ClusterTask? before);
         if (task is not null)
         {
             _tasks.Add(id, task);
@@ -256,7 +255,7 @@ internal sealed class NetworkIndex(WaitingList waiting, Action<NumberOwner> enqu
     }
 
     /// <summary>Remembers the addresses of a task whose work has ended, so that they are used again as late as possible.</summary>
-    public void RememberTask(ApiTask task)
+    public void RememberTask(ClusterTask task)
     {
         foreach (NetworkAttachment attachment in task.Networks)
         {

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Allocation;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -36,7 +35,7 @@ internal static class NetworkUsage
             Claim(subnets, node, AddressesIn(node.Attachments, networkId));
         }
 
-        foreach (ApiTask task in state.All<ApiTask>())
+        foreach (ClusterTask task in state.All<ClusterTask>())
         {
             if (task.Networks.Count > 0 && task.HoldsResources())
             {

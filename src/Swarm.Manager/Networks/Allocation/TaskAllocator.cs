@@ -6,7 +6,6 @@ using Swarm.Manager;
 using Swarm.Orchestration.Allocation;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -95,8 +94,8 @@ internal sealed class TaskAllocator : IController
         });
 
         // If two tasks have the same address, the task that may already run keeps it.
-        var later = new List<ApiTask>();
-        context.ForEach<ApiTask>(task =>
+        var later = new List<ClusterTask>();
+        context.ForEach<ClusterTask>(task =>
         {
             if (task.Networks.Count > 0 && task.ObservedState() < TaskState.Assigned)
             {
@@ -107,7 +106,7 @@ internal sealed class TaskAllocator : IController
                 LoadTask(task, context.Now);
             }
         });
-        foreach (ApiTask task in later)
+        foreach (ClusterTask task in later)
         {
             try
             {
@@ -130,8 +129,8 @@ internal sealed class TaskAllocator : IController
     {
         switch (change.Subject)
         {
-            case ApiTask:
-                TaskChanged(change.Old as ApiTask, change.New as ApiTask);
+            case ClusterTask:
+                TaskChanged(change.Old as ClusterTask, change.New as ClusterTask);
                 break;
             case Node:
                 NodeChanged(change.Old as Node, change.New as Node);
@@ -185,7 +184,7 @@ internal sealed class TaskAllocator : IController
 
     /// <summary>Gets whether a task needs networks before it can run on a node.</summary>
     /// <returns>True if the task uses networks, or publishes ports through the ingress network.</returns>
-    public static bool NeedsNetworks(ApiTask task)
+    public static bool NeedsNetworks(ClusterTask task)
     {
         ArgumentNullException.ThrowIfNull(task);
         return task.Spec is { Networks.Count: > 0 }
@@ -197,7 +196,7 @@ internal sealed class TaskAllocator : IController
     /// <param name="task">A task that is not stored yet. This method can modify it.</param>
     /// <param name="service">The service of the task.</param>
     /// <returns>The task to store.</returns>
-    internal static ApiTask Prepare(ApiTask task, Service service)
+    internal static ClusterTask Prepare(ClusterTask task, Service service)
     {
         if (NeedsNetworks(task) || ServicePlanner.HasNetworks(service.Spec))
         {
@@ -211,7 +210,7 @@ internal sealed class TaskAllocator : IController
 
     // Executors publish the allocated ports, not the requested ports. Host-mode ports are allocated as requested: the scheduler prevents
     // conflicts, and the node selects a port for 0.
-    internal static ApiTask WithHostPorts(ApiTask task)
+    internal static ClusterTask WithHostPorts(ClusterTask task)
     {
         if (task.Endpoint?.Spec is not { Ports.Count: > 0 } requested)
         {
@@ -227,7 +226,7 @@ internal sealed class TaskAllocator : IController
     private void SetCreatedAt(IStoreObject o) =>
         _networks.CreatedAt = _ports.CreatedAt = o.Meta?.CreatedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
 
-    private void LoadTask(ApiTask task, DateTimeOffset now)
+    private void LoadTask(ClusterTask task, DateTimeOffset now)
     {
         if (task.Networks.Count > 0)
         {
@@ -242,7 +241,7 @@ internal sealed class TaskAllocator : IController
         TaskChanged(null, task);
     }
 
-    private void TaskChanged(ApiTask? before, ApiTask? task)
+    private void TaskChanged(ClusterTask? before, ClusterTask? task)
     {
         string id = (task ?? before)!.Id;
         if (before is { Networks.Count: > 0 } || task is { Networks.Count: > 0 })
@@ -266,7 +265,7 @@ internal sealed class TaskAllocator : IController
         }
     }
 
-    private DateTimeOffset GetStopTime(ApiTask task) => task.StatusAt().After(_stopTimeout);
+    private DateTimeOffset GetStopTime(ClusterTask task) => task.StatusAt().After(_stopTimeout);
 
     private void NodeChanged(Node? before, Node? node)
     {
@@ -412,6 +411,6 @@ internal sealed class TaskAllocator : IController
         ObjectKind.Network => head.Get<Network>(owner.Id),
         ObjectKind.Service => head.Get<Service>(owner.Id),
         ObjectKind.Node => head.Get<Node>(owner.Id),
-        _ => head.Get<ApiTask>(owner.Id),
+        _ => head.Get<ClusterTask>(owner.Id),
     };
 }

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Allocation;
 
@@ -16,12 +15,12 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
     private static readonly NetworkAttachment Empty = new();
 
     /// <summary>Whether a task must get networks, addresses and ports. A task that must be stopped or removed does not need them.</summary>
-    public static bool IsNew(ApiTask task) => task.ObservedState() == TaskState.New && task.DesiredState <= TaskState.Complete;
+    public static bool IsNew(ClusterTask task) => task.ObservedState() == TaskState.New && task.DesiredState <= TaskState.Complete;
 
     /// <summary>Decides the next step for a task.</summary>
     public AllocationStep Plan(string id, IStoreReader head)
     {
-        if (head.Get<ApiTask>(id) is not { } task)
+        if (head.Get<ClusterTask>(id) is not { } task)
         {
             return default;
         }
@@ -59,14 +58,14 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
     }
 
     // All tasks of a service share its endpoint. A task with an older spec keeps this spec, so that an update replaces the task.
-    private static Endpoint? GetEndpoint(ApiTask task, Service? service) =>
+    private static Endpoint? GetEndpoint(ClusterTask task, Service? service) =>
         service?.Endpoint is not { } endpoint ? task.Endpoint
         : ReferenceEquals(endpoint.Spec, task.Endpoint?.Spec) || Equals(endpoint.Spec, task.Endpoint?.Spec) ? endpoint
         : endpoint.WithSpec(task.Endpoint?.Spec);
 
-    private static AllocationStep Complete(ApiTask task, Endpoint? endpoint, List<NetworkAttachment> attachments) => new(task, tx =>
+    private static AllocationStep Complete(ClusterTask task, Endpoint? endpoint, List<NetworkAttachment> attachments) => new(task, tx =>
     {
-        ApiTask next = PendingReason.With(task, "").WithStatus(new Api.Objects.TaskStatus
+        ClusterTask next = PendingReason.With(task, "").WithStatus(new ClusterTaskStatus
         {
             State = TaskState.Pending, Message = TaskAllocator.PendingMessage, Timestamp = tx.Now,
         });
@@ -74,7 +73,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
     });
 
-    private static AllocationStep Wait(ApiTask task, Shortage shortage)
+    private static AllocationStep Wait(ClusterTask task, Shortage shortage)
     {
         string message = $"{TaskAllocator.WaitingMessage}: {shortage.Message}";
         bool isReported = task.Status?.Err == message && PendingReason.Of(task) == PendingReason.Networks;
@@ -82,11 +81,11 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
 
         // Docker's clients show only the error.
         void Write(IStoreTransaction tx) => tx.Update(PendingReason.With(task, PendingReason.Networks)
-            .WithStatus(new Api.Objects.TaskStatus { State = TaskState.New, Message = message, Err = message, Timestamp = tx.Now }));
+            .WithStatus(new ClusterTaskStatus { State = TaskState.New, Message = message, Err = message, Timestamp = tx.Now }));
     }
 
     private Shortage? PlanNetworks(
-        ApiTask task,
+        ClusterTask task,
         bool needsIngress,
         RepeatedField<NetworkAttachmentConfig> requested,
         IStoreReader head,
@@ -124,7 +123,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
 
     // Another object has the same address. Only objects of an older state can cause this. The task gets a new address if no agent has it
     // yet.
-    private AllocationStep PlanConflict(ApiTask task, IStoreReader head)
+    private AllocationStep PlanConflict(ClusterTask task, IStoreReader head)
     {
         if (!networks.HasTask(task.Id))
         {

@@ -5,7 +5,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -22,7 +21,7 @@ internal static class ExecRules
     /// <see cref="SwarmErrorCode.InvalidArgument"/>: the request is not valid. <see cref="SwarmErrorCode.NotFound"/>: the task does not
     /// exist. <see cref="SwarmErrorCode.FailedPrecondition"/>: the task does not run.
     /// </exception>
-    public static ApiTask Check(ExecStart start, IStoreReader state)
+    public static ClusterTask Check(ExecStart start, IStoreReader state)
     {
         Require(start.Command is [{ Length: > 0 }, ..], "name a program to start in the task, for example 'sh'");
         string[] texts = [.. start.Command, .. start.Env, start.Dir, start.User];
@@ -36,7 +35,7 @@ internal static class ExecRules
         Require(
             start.TerminalSize is not { } size || (size.Rows <= MaxTerminalSize && size.Columns <= MaxTerminalSize),
             $"a terminal can have at most {MaxTerminalSize} rows and columns");
-        ApiTask task = state.Get<ApiTask>(start.TaskId)
+        ClusterTask task = state.Get<ClusterTask>(start.TaskId)
             ?? throw new SwarmException(SwarmErrorCode.NotFound, $"task {start.TaskId} not found");
         return task.ObservedState() == TaskState.Running ? task : throw new SwarmException(
             SwarmErrorCode.FailedPrecondition,

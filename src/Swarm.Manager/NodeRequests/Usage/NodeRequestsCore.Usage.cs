@@ -4,7 +4,6 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager;
 
@@ -68,7 +67,7 @@ internal sealed partial class NodeRequestsCore
         var known = new List<TaskUsage>();
         foreach (TaskUsage usage in tasks)
         {
-            if (view.Get<ApiTask>(usage.TaskId) is { } task && task.NodeId == nodeId)
+            if (view.Get<ClusterTask>(usage.TaskId) is { } task && task.NodeId == nodeId)
             {
                 usage.NodeId = nodeId;
                 usage.ServiceId = task.ServiceId;
@@ -185,7 +184,7 @@ internal sealed class UsageReader(ReadUsageRequest request)
     public Queue<string> AwaitedNodes { get; } = new();
 
     /// <summary>Checks whether the reader selected a task.</summary>
-    public bool Matches(ApiTask task) => Matches(task.Id, task.ServiceId, task.NodeId);
+    public bool Matches(ClusterTask task) => Matches(task.Id, task.ServiceId, task.NodeId);
 
     /// <summary>Checks whether the reader selected the task of a measurement.</summary>
     public bool Matches(TaskUsage usage) => Matches(usage.TaskId, usage.ServiceId, usage.NodeId);

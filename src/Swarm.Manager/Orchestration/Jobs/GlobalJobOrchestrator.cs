@@ -6,7 +6,6 @@ using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -27,7 +26,7 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
     private protected override IEnumerable<SlotKey> PossibleSlots(IStoreReader head) =>
         head.All<Node>().Select(static n => new SlotKey(0, n.Id));
 
-    private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+    private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksByServiceAndNode(serviceId, key.NodeId);
 
     // The tasks of a run keep their spec. A changed spec applies to the next run.
@@ -64,6 +63,6 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
         return step with { Write = tx => tx.CreateTask(job.Id, key, desired) };
     }
 
-    private static SlotDecision End(ApiTask? task, TaskState desired) =>
+    private static SlotDecision End(ClusterTask? task, TaskState desired) =>
         task is null ? SlotDecision.Nothing : SlotDecision.Nothing with { Write = SlotPlanner.Write(task, desired) };
 }

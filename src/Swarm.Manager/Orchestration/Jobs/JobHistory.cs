@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Jobs;
 
@@ -20,7 +19,7 @@ internal static class JobHistory
     /// <param name="limit">The number of runs and tasks to keep, if the job has no number of its own. A negative number keeps all.</param>
     /// <param name="maxAttempts">The number of restarts that the restart policy counts. 0 means no limit.</param>
     /// <returns>The tasks to delete, oldest first.</returns>
-    public static IReadOnlyList<ApiTask> FindExcess(Service job, SlotTasks slot, long limit, ulong maxAttempts)
+    public static IReadOnlyList<ClusterTask> FindExcess(Service job, SlotTasks slot, long limit, ulong maxAttempts)
     {
         limit = JobRuns.GetHistory(job.Spec?.Annotations) ?? limit;
         if (limit < 0)
@@ -32,8 +31,8 @@ internal static class JobHistory
         ulong runs = (ulong)Math.Max(limit, 1);
         ulong keep = Math.Max(runs, Math.Min(maxAttempts, ulong.MaxValue - 1) + 1);
         ulong count = (ulong)slot.All.Length;
-        List<ApiTask> excess = [];
-        foreach (ApiTask task in slot.All)
+        List<ClusterTask> excess = [];
+        foreach (ClusterTask task in slot.All)
         {
             bool isResult = task.GetRun() == run && (task.ObservedState() == TaskState.Complete || task.Id == slot.Newest?.Id);
             bool isOldRun = task.GetRun() < run && run - task.GetRun() >= runs;

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Jobs;
 
@@ -26,7 +25,7 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
         ulong run = job.GetRun();
         var finished = new HashSet<SlotKey>();
         ulong completed = 0;
-        foreach (IGrouping<SlotKey, ApiTask> tasks in state.TasksByService(job.Id).Where(t => t.GetRun() == run)
+        foreach (IGrouping<SlotKey, ClusterTask> tasks in state.TasksByService(job.Id).Where(t => t.GetRun() == run)
             .GroupBy(t => SlotKey.Of(t, job)))
         {
             var slot = new SlotTasks(tasks, TaskState.Complete);

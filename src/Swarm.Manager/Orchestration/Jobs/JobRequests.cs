@@ -9,7 +9,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.Ext.RequestedRun.Types.State;
 
 namespace Swarm.Orchestration.Jobs;
@@ -160,7 +159,7 @@ internal static class JobRequests
     // doing the work. Their replacements must not do it either.
     private static bool IsUnwanted(Service job, IStoreReader state)
     {
-        ApiTask[] earlier = [.. state.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
+        ClusterTask[] earlier = [.. state.TasksByService(job.Id).Where(t => t.GetRun() == job.GetRun())];
         return JobSchedule.Find(job.Spec) is null && earlier.Length > 0
             && Array.TrueForAll(earlier, static t => LabelValues.Find(t.Annotations, JobRuns.NumberLabel) is null);
     }

@@ -6,7 +6,6 @@ using Swarm.Manager;
 using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -46,7 +45,7 @@ internal sealed class JobScheduler : IController
         {
             Enqueue(resource);
         }
-        else if (change.Subject is ApiTask task && _waiting.Contains(task.ServiceId))
+        else if (change.Subject is ClusterTask task && _waiting.Contains(task.ServiceId))
         {
             _work.Add(task.ServiceId);
         }

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Jobs;
 
@@ -39,7 +38,7 @@ internal static class JobSlotPlanner
         }
 
         // A node that was lost can report the end of its task after the task was replaced. Then the work must not be done twice.
-        ApiTask? surplus = Array.Find(current.Runnable, static t => t.ObservedState() != TaskState.Complete);
+        ClusterTask? surplus = Array.Find(current.Runnable, static t => t.ObservedState() != TaskState.Complete);
         return new SlotDecision(
             new SlotInfo(SlotState.Finished, completed.NodeId, false),
             completed,
@@ -70,7 +69,7 @@ internal static class JobSlotPlanner
         Service job, SlotTasks slot, IStoreReader head, DateTimeOffset now, OrchestrationOptions options)
     {
         ulong run = job.GetRun();
-        foreach (ApiTask task in slot.Runnable)
+        foreach (ClusterTask task in slot.Runnable)
         {
             if (task.GetRun() != run && task.ObservedState() != TaskState.Complete)
             {
@@ -82,7 +81,7 @@ internal static class JobSlotPlanner
         // The clock of another manager can be ahead. This must not extend the time.
         DateTimeOffset started = job.JobStatus?.LastExecution.ToTime() ?? DateTimeOffset.UnixEpoch;
         DateTimeOffset limit = (started < now ? started : now).After(options.OldTaskStopTimeout);
-        ApiTask? stopping = Array.Find(slot.All, t => t.GetRun() != run && RestartSupervisor.MayStillRun(t, head));
+        ClusterTask? stopping = Array.Find(slot.All, t => t.GetRun() != run && RestartSupervisor.MayStillRun(t, head));
         return stopping is null || limit <= now
             ? null
             : new SlotDecision(new SlotInfo(SlotState.Active, stopping.NodeId, false), stopping, null, limit);

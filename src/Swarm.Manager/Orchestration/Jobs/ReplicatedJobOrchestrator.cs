@@ -6,7 +6,6 @@ using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -25,9 +24,9 @@ internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = 
 
     private protected override bool Handles(Service service) => service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob;
 
-    private protected override SlotKey KeyOf(ApiTask task) => SlotKey.Numbered(task.Slot + 1);
+    private protected override SlotKey KeyOf(ClusterTask task) => SlotKey.Numbered(task.Slot + 1);
 
-    private protected override IEnumerable<ApiTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
+    private protected override IEnumerable<ClusterTask> TasksOf(IStoreReader head, string serviceId, SlotKey key) =>
         head.TasksBySlot(serviceId, key.Slot - 1);
 
     // The tasks of a run keep their spec. A changed spec applies to the next run.
@@ -58,7 +57,7 @@ internal sealed class ReplicatedJobOrchestrator(OrchestrationOptions? options = 
 
     private protected override void EnqueueNode(string nodeId, IStoreReader head)
     {
-        foreach (ApiTask task in head.TasksByNode(nodeId))
+        foreach (ClusterTask task in head.TasksByNode(nodeId))
         {
             Enqueue(task.ServiceId, KeyOf(task));
         }

@@ -3,7 +3,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Jobs;
 
@@ -47,7 +46,7 @@ internal readonly record struct SchedulePlan(bool StartsNow, DateTimeOffset? Nex
     {
         ulong run = job.GetRun();
         DateTimeOffset end = DateTimeOffset.UnixEpoch;
-        foreach (ApiTask task in head.TasksByService(job.Id))
+        foreach (ClusterTask task in head.TasksByService(job.Id))
         {
             end = task.GetRun() == run ? Latest(end, task.StatusAt()) : end;
         }

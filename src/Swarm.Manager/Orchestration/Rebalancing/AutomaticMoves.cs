@@ -7,7 +7,6 @@ using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Rebalancing;
 
@@ -42,7 +41,7 @@ internal sealed class AutomaticMoves(PlacementOptions placement)
     {
         switch (change.Subject)
         {
-            case ApiTask task:
+            case ClusterTask task:
                 _hasChanged |= _services.Contains(task.ServiceId);
                 break;
             case Service service:

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Rebalancing;
 
@@ -17,7 +17,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
 {
     public static MoveState Of(TaskMoveInProgress move, IStoreReader head, DateTimeOffset now, TimeSpan startTimeout)
     {
-        ApiTask? after = head.Get<ApiTask>(move.NewTaskId);
+        ClusterTask? after = head.Get<ClusterTask>(move.NewTaskId);
         if (after is not null && RestartSupervisor.EndedByItself(after))
         {
             string error = after.Status.Err.Length > 0 ? after.Status.Err : $"it became {after.Status.State}";
@@ -26,7 +26,7 @@ internal readonly record struct MoveState(MoveResult Result, DateTimeOffset? Due
 
         // An update, a smaller number of replicas or a drained node can end the new task.
         bool isReplaced = after is null || after.DesiredState > TaskState.Running || after.ObservedState().IsTerminal();
-        ApiTask? before = head.Get<ApiTask>(move.Move.TaskId);
+        ClusterTask? before = head.Get<ClusterTask>(move.Move.TaskId);
         if (before is not null && before.DesiredState > TaskState.Running && RestartSupervisor.MayStillRun(before, head))
         {
             return new MoveState(MoveResult.InProgress);

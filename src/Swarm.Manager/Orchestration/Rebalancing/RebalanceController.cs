@@ -6,7 +6,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
 namespace Swarm.Orchestration.Rebalancing;
@@ -124,7 +123,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
         {
             Service service = tx.Get<Service>(move.ServiceId)!;
             Cluster? cluster = tx.GetByName<Cluster>(SwarmDefaults.ClusterName);
-            ApiTask task = TaskFactory.Create(tx.Ids.NewId(), service, cluster, move.Slot, move.ToNodeId, TaskState.Running, tx.Now);
+            ClusterTask task = TaskFactory.Create(tx.Ids.NewId(), service, cluster, move.Slot, move.ToNodeId, TaskState.Running, tx.Now);
             task.Annotations = new Annotations { Labels = { [RebalanceLabels.Replaces] = move.TaskId } };
             tx.Create(TaskAllocator.Prepare(task, service));
             status.InProgress.Add(new TaskMoveInProgress { Move = move, NewTaskId = task.Id });
@@ -137,7 +136,7 @@ internal sealed class RebalanceController(OrchestrationOptions options) : IContr
     private static bool IsPossible(IStoreReader head, TaskMove move) =>
         head.Get<Service>(move.ServiceId) is { Spec.Replicated: not null } service
         && RebalancePlans.FindObstacle(service) is null
-        && head.Get<ApiTask>(move.TaskId) is { } task
+        && head.Get<ClusterTask>(move.TaskId) is { } task
         && task.ServiceId == move.ServiceId && task.Slot == move.Slot && task.NodeId == move.FromNodeId && task.NodeId != move.ToNodeId
         && RebalancePlans.CanMove(task, service, head)
         && !NodeDrain.MustLeave(task, head)

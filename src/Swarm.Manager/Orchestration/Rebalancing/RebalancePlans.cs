@@ -8,7 +8,6 @@ using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Updates;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using MountType = Swarm.Api.Mount.Types.Type;
 
 namespace Swarm.Orchestration;
@@ -53,7 +52,7 @@ internal static class RebalancePlans
             nodes.AddOrUpdateVolume(volume);
         }
 
-        foreach (ApiTask task in state.All<ApiTask>())
+        foreach (ClusterTask task in state.All<ClusterTask>())
         {
             nodes.AddOrUpdateTask(task, now);
             if (takesPart is not null && task.JobIteration is not null)
@@ -64,7 +63,7 @@ internal static class RebalancePlans
 
         new EndingTasks(nodes).Load(state);
         var plan = new RebalancePlan();
-        var movable = new List<ApiTask>();
+        var movable = new List<ClusterTask>();
         foreach (Service service in state.All<Service>().OrderBy(static s => s.Id, StringComparer.Ordinal))
         {
             if (service.Spec?.Replicated is null || (serviceIds.Count > 0 && !serviceIds.Contains(service.Id)))
@@ -131,7 +130,7 @@ internal static class RebalancePlans
     }
 
     /// <summary>Whether a task runs as its service requests. Other tasks change soon anyway.</summary>
-    internal static bool CanMove(ApiTask task, Service service, IStoreReader state) =>
+    internal static bool CanMove(ClusterTask task, Service service, IStoreReader state) =>
         task.DesiredState == TaskState.Running
         && task.ObservedState() == TaskState.Running
         && !TaskFreshness.IsDirty(task, service, state.Get<Node>(task.NodeId));

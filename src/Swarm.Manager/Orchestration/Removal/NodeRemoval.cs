@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -22,18 +21,18 @@ internal sealed class NodeRemoval : IController
 
     public string Name => "node-removal";
 
-    public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
+    public void Initialize(IControllerInitContext context) => context.ForEach<ClusterTask>(task => Enqueue(task, context.Head));
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
         if (change is { Action: ChangeAction.Remove, Old: Node node })
         {
-            foreach (ApiTask task in head.TasksByNode(node.Id))
+            foreach (ClusterTask task in head.TasksByNode(node.Id))
             {
                 Enqueue(task, head);
             }
         }
-        else if (change.New is ApiTask task)
+        else if (change.New is ClusterTask task)
         {
             Enqueue(task, head);
         }
@@ -42,19 +41,19 @@ internal sealed class NodeRemoval : IController
     public bool Reconcile(IControllerContext context) => !_work.TryProcessAll(context, TryOrphan);
 
     private static bool TryOrphan(IControllerContext context, string id) =>
-        context.Head.Get<ApiTask>(id) is not { } task || !IsLost(task, context.Head) || context.TryUpdateOrSkip(task, tx => Orphan(tx, task));
+        context.Head.Get<ClusterTask>(id) is not { } task || !IsLost(task, context.Head) || context.TryUpdateOrSkip(task, tx => Orphan(tx, task));
 
-    private static void Orphan(IStoreTransaction tx, ApiTask task) => tx.Update(task.WithStatus(new Api.Objects.TaskStatus
+    private static void Orphan(IStoreTransaction tx, ClusterTask task) => tx.Update(task.WithStatus(new ClusterTaskStatus
     {
         State = TaskState.Orphaned,
         Message = OrphanedMessage,
         Timestamp = tx.Now,
     }));
 
-    private static bool IsLost(ApiTask task, IStoreReader head) =>
+    private static bool IsLost(ClusterTask task, IStoreReader head) =>
         task.NodeId.Length > 0 && !task.ObservedState().IsTerminal() && head.Get<Node>(task.NodeId) is null;
 
-    private void Enqueue(ApiTask task, IStoreReader head)
+    private void Enqueue(ClusterTask task, IStoreReader head)
     {
         if (IsLost(task, head))
         {

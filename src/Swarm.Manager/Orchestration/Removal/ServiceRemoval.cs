@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -17,7 +16,7 @@ internal sealed class ServiceRemoval : IController
 
     public string Name => "service-removal";
 
-    public void Initialize(IControllerInitContext context) => context.ForEach<ApiTask>(task => EnqueueOrphan(task, context.Head));
+    public void Initialize(IControllerInitContext context) => context.ForEach<ClusterTask>(task => EnqueueOrphan(task, context.Head));
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
@@ -25,7 +24,7 @@ internal sealed class ServiceRemoval : IController
         {
             _services.Add(service.Id);
         }
-        else if (change is { Action: ChangeAction.Create, New: ApiTask task })
+        else if (change is { Action: ChangeAction.Create, New: ClusterTask task })
         {
             EnqueueOrphan(task, head);
         }
@@ -37,7 +36,7 @@ internal sealed class ServiceRemoval : IController
         {
             while (_tasks.TryPeek(out string? id))
             {
-                if (context.Head.Get<ApiTask>(id) is { } task && IsOrphan(task, context.Head)
+                if (context.Head.Get<ClusterTask>(id) is { } task && IsOrphan(task, context.Head)
                     && !context.TryUpdateOrSkip(task, tx => tx.SetDesiredState(id, TaskState.Remove)))
                 {
                     return true;
@@ -53,7 +52,7 @@ internal sealed class ServiceRemoval : IController
 
             if (context.Head.Get<Service>(serviceId) is null)
             {
-                foreach (ApiTask task in context.Head.TasksByService(serviceId))
+                foreach (ClusterTask task in context.Head.TasksByService(serviceId))
                 {
                     _tasks.Enqueue(task.Id);
                 }
@@ -61,10 +60,10 @@ internal sealed class ServiceRemoval : IController
         }
     }
 
-    private static bool IsOrphan(ApiTask task, IStoreReader head) =>
+    private static bool IsOrphan(ClusterTask task, IStoreReader head) =>
         task.ServiceId.Length > 0 && task.DesiredState < TaskState.Remove && head.Get<Service>(task.ServiceId) is null;
 
-    private void EnqueueOrphan(ApiTask task, IStoreReader head)
+    private void EnqueueOrphan(ClusterTask task, IStoreReader head)
     {
         if (IsOrphan(task, head))
         {

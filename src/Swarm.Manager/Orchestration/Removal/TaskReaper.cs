@@ -6,7 +6,6 @@ using Swarm.Orchestration.Jobs;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -35,12 +34,12 @@ internal sealed class TaskReaper : IController
     public void Initialize(IControllerInitContext context)
     {
         _limit = LimitOf(context.Head);
-        context.ForEach<ApiTask>(task => Enqueue(task, context.Head));
+        context.ForEach<ClusterTask>(task => Enqueue(task, context.Head));
     }
 
     public void OnChanged(in StoreChange change, IStoreReader head)
     {
-        if (change.New is ApiTask task)
+        if (change.New is ClusterTask task)
         {
             Enqueue(task, head, change.Action == ChangeAction.Create);
         }
@@ -58,7 +57,7 @@ internal sealed class TaskReaper : IController
         else if (change.New is Cluster && LimitOf(head) is var limit && limit != _limit)
         {
             _limit = limit;
-            EnqueueAll(head.All<ApiTask>(), head);
+            EnqueueAll(head.All<ClusterTask>(), head);
         }
     }
 
@@ -66,7 +65,7 @@ internal sealed class TaskReaper : IController
     {
         while (_deletable.TryPeek(out string? id))
         {
-            if (context.Head.Get<ApiTask>(id) is { } task && CanDelete(task, context.Head) && !context.TryUpdateOrSkip(task, tx => tx.Remove<ApiTask>(id)))
+            if (context.Head.Get<ClusterTask>(id) is { } task && CanDelete(task, context.Head) && !context.TryUpdateOrSkip(task, tx => tx.Remove<ClusterTask>(id)))
             {
                 return true;
             }
@@ -76,9 +75,9 @@ internal sealed class TaskReaper : IController
 
         while (_slots.TryPeek(out SlotAddress slot))
         {
-            foreach (ApiTask old in Excess(slot, context.Head))
+            foreach (ClusterTask old in Excess(slot, context.Head))
             {
-                if (!context.TryUpdateOrSkip(old, tx => tx.Remove<ApiTask>(old.Id)))
+                if (!context.TryUpdateOrSkip(old, tx => tx.Remove<ClusterTask>(old.Id)))
                 {
                     return true;
                 }
@@ -90,7 +89,7 @@ internal sealed class TaskReaper : IController
         return false;
     }
 
-    private static bool CanDelete(ApiTask task, IStoreReader head)
+    private static bool CanDelete(ClusterTask task, IStoreReader head)
     {
         TaskState state = task.ObservedState();
         return task.DesiredState == TaskState.Remove
@@ -104,15 +103,15 @@ internal sealed class TaskReaper : IController
         head.GetByName<Cluster>(SwarmDefaults.ClusterName)?.Spec?.Orchestration?.TaskHistoryRetentionLimit
         ?? _options.TaskHistoryRetentionLimit;
 
-    private void EnqueueAll(IEnumerable<ApiTask> tasks, IStoreReader head)
+    private void EnqueueAll(IEnumerable<ClusterTask> tasks, IStoreReader head)
     {
-        foreach (ApiTask task in tasks)
+        foreach (ClusterTask task in tasks)
         {
             Enqueue(task, head);
         }
     }
 
-    private void Enqueue(ApiTask task, IStoreReader head, bool isNew = false)
+    private void Enqueue(ClusterTask task, IStoreReader head, bool isNew = false)
     {
         if (CanDelete(task, head))
         {
@@ -126,7 +125,7 @@ internal sealed class TaskReaper : IController
         }
     }
 
-    private IReadOnlyList<ApiTask> Excess(SlotAddress address, IStoreReader head)
+    private IReadOnlyList<ClusterTask> Excess(SlotAddress address, IStoreReader head)
     {
         if (_limit is not { } limit || head.Get<Service>(address.ServiceId) is not { } service)
         {

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Updates;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Scheduling;
 
@@ -30,7 +29,7 @@ internal sealed class EndingTasks(NodeSet nodes)
             Add(service);
         }
 
-        foreach (ApiTask task in state.All<ApiTask>().Where(t => MayStartFirst(t) && IsStarting(t)))
+        foreach (ClusterTask task in state.All<ClusterTask>().Where(t => MayStartFirst(t) && IsStarting(t)))
         {
             CheckSlot(task, state);
         }
@@ -41,7 +40,7 @@ internal sealed class EndingTasks(NodeSet nodes)
     {
         switch (change.Subject)
         {
-            case ApiTask task when MayStartFirst(task) && IsStarting(change.Old as ApiTask) != IsStarting(change.New as ApiTask):
+            case ClusterTask task when MayStartFirst(task) && IsStarting(change.Old as ClusterTask) != IsStarting(change.New as ClusterTask):
                 CheckSlot(task, head);
                 break;
             case Service service when change.Action == ChangeAction.Remove:
@@ -53,9 +52,9 @@ internal sealed class EndingTasks(NodeSet nodes)
         }
     }
 
-    private static bool IsStarting(ApiTask? task) => task is not null && task.ObservedState() < TaskState.Running && task.IsActive();
+    private static bool IsStarting(ClusterTask? task) => task is not null && task.ObservedState() < TaskState.Running && task.IsActive();
 
-    private bool MayStartFirst(ApiTask task) =>
+    private bool MayStartFirst(ClusterTask task) =>
         task.Slot != 0 && (_startFirst.Contains(task.ServiceId) || RebalanceLabels.GetReplaced(task).Length > 0);
 
     private void Add(Service service)
@@ -66,11 +65,11 @@ internal sealed class EndingTasks(NodeSet nodes)
         }
     }
 
-    private void CheckSlot(ApiTask changed, IStoreReader state)
+    private void CheckSlot(ClusterTask changed, IStoreReader state)
     {
-        ApiTask[] slot = [.. state.TasksBySlot(changed.ServiceId, changed.Slot)];
+        ClusterTask[] slot = [.. state.TasksBySlot(changed.ServiceId, changed.Slot)];
         bool isReplaced = Array.Exists(slot, IsStarting);
-        foreach (ApiTask task in slot)
+        foreach (ClusterTask task in slot)
         {
             nodes.SetEnding(task.Id, isReplaced && task.ObservedState() == TaskState.Running);
         }

@@ -6,7 +6,6 @@ using Swarm.Orchestration.Scheduling;
 using Swarm.Orchestration.Work;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -46,7 +45,7 @@ internal sealed class SchedulingController : IController
     {
         context.ForEach<Node>(NodeChanged);
         context.ForEach<Volume>(_queue.VolumeChanged);
-        context.ForEach<ApiTask>(task => Enqueue(task, context.Now));
+        context.ForEach<ClusterTask>(task => Enqueue(task, context.Now));
         _ending.Load(context.Head);
     }
 
@@ -67,10 +66,10 @@ internal sealed class SchedulingController : IController
             case Volume volume:
                 _queue.VolumeChanged(volume);
                 break;
-            case ApiTask task when change.Action == ChangeAction.Remove:
+            case ClusterTask task when change.Action == ChangeAction.Remove:
                 _queue.TaskRemoved(task.Id);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 Enqueue(task, task.Meta?.UpdatedAt.ToTime() ?? DateTimeOffset.UnixEpoch);
                 break;
         }
@@ -88,7 +87,7 @@ internal sealed class SchedulingController : IController
 
         while (_unwanted.TryPeek(out string? id))
         {
-            if (context.Head.Get<ApiTask>(id) is { } task && IsUnwanted(task) && !context.TryUpdateOrSkip(task, tx => End(tx, task)))
+            if (context.Head.Get<ClusterTask>(id) is { } task && IsUnwanted(task) && !context.TryUpdateOrSkip(task, tx => End(tx, task)))
             {
                 return true;
             }
@@ -102,7 +101,7 @@ internal sealed class SchedulingController : IController
 
     private static PlacementResult Commit(IControllerContext context, PlacementDecision decision)
     {
-        if (context.Head.Get<ApiTask>(decision.Task.Id) is not { } task || task.ObservedState() != TaskState.Pending)
+        if (context.Head.Get<ClusterTask>(decision.Task.Id) is not { } task || task.ObservedState() != TaskState.Pending)
         {
             return PlacementResult.Dropped;
         }
@@ -129,7 +128,7 @@ internal sealed class SchedulingController : IController
         }
     }
 
-    private static void Place(IStoreTransaction tx, ApiTask task, PlacementDecision decision)
+    private static void Place(IStoreTransaction tx, ClusterTask task, PlacementDecision decision)
     {
         tx.Update(decision.Apply(task, tx.Now));
         foreach (string volumeId in decision.Volumes.Select(static v => v.Id).Distinct())
@@ -147,7 +146,7 @@ internal sealed class SchedulingController : IController
         }
     }
 
-    private static void End(IStoreTransaction tx, ApiTask task) => tx.Update(PendingReason.With(task, "").WithStatus(new Api.Objects.TaskStatus
+    private static void End(IStoreTransaction tx, ClusterTask task) => tx.Update(PendingReason.With(task, "").WithStatus(new ClusterTaskStatus
     {
         State = TaskState.Shutdown,
         Message = "shut down before it was assigned to a node",
@@ -155,7 +154,7 @@ internal sealed class SchedulingController : IController
     }));
 
     // A task with the desired state REMOVE needs no change: it is deleted.
-    private static bool IsUnwanted(ApiTask task) =>
+    private static bool IsUnwanted(ClusterTask task) =>
         task.DesiredState is > TaskState.Complete and < TaskState.Remove && task.ObservedState() < TaskState.Assigned;
 
     private void NodeChanged(Node node)
@@ -164,7 +163,7 @@ internal sealed class SchedulingController : IController
         _plugins.NodeChanged(node);
     }
 
-    private void Enqueue(ApiTask task, DateTimeOffset now)
+    private void Enqueue(ClusterTask task, DateTimeOffset now)
     {
         _queue.TaskChanged(task, now);
         if (IsUnwanted(task))

@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
@@ -24,7 +23,7 @@ internal static class NodeFit
     /// Whether a task of an earlier spec stays on its node until the host program of the node is updated. The code of the task is part of
     /// this program. So the node cannot run the current spec yet, and without this rule it would run nothing.
     /// </summary>
-    public static bool WaitsForProgram(ApiTask task, TaskSpec? current, Node node) =>
+    public static bool WaitsForProgram(ClusterTask task, TaskSpec? current, Node node) =>
         LacksOnlyProgram(current, node) && Allows(task.Spec, node);
 
     private static bool MeetsAll(TaskSpec? spec, Node node, Func<ConstraintExpression, Node, bool> isMet)

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
@@ -21,19 +20,19 @@ internal static class NodeReturn
     private const string Continued = "continued";
 
     /// <summary>Marks a task whose stop is requested while its node is DOWN.</summary>
-    public static ApiTask Mark(ApiTask task) => WithMark(task, "");
+    public static ClusterTask Mark(ClusterTask task) => WithMark(task, "");
 
     /// <summary>
     /// Whether a task continued after its node was DOWN. If it has ended, the reason is probably that the machine was off. This is no restart
     /// attempt.
     /// </summary>
-    public static bool HasContinued(ApiTask task) => GetMark(task) == Continued;
+    public static bool HasContinued(ClusterTask task) => GetMark(task) == Continued;
 
     /// <summary>Decides about a task whose node has returned.</summary>
     /// <returns>The next change of the slot. Null if there is no such task.</returns>
     public static SlotDecision? Plan(Service service, SlotTasks slot, IStoreReader head)
     {
-        foreach (ApiTask task in slot.All)
+        foreach (ClusterTask task in slot.All)
         {
             if (task.DesiredState == TaskState.Shutdown && task.ObservedState() <= TaskState.Running
                 && GetMark(task) is { Length: 0 }
@@ -47,7 +46,7 @@ internal static class NodeReturn
         return null;
     }
 
-    private static bool CanContinue(ApiTask task, Service service, SlotTasks slot, IStoreReader head) =>
+    private static bool CanContinue(ClusterTask task, Service service, SlotTasks slot, IStoreReader head) =>
         task.ObservedState() == TaskState.Running
         && !NodeDrain.MustLeave(task, head)
         && !TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
@@ -55,7 +54,7 @@ internal static class NodeReturn
         && !Array.Exists(slot.Runnable, static t => t.ObservedState() is >= TaskState.Starting and <= TaskState.Running);
 
     // A task that does not continue loses the mark. Its node now stops it, so it cannot continue later.
-    private static Action<IStoreTransaction> Write(ApiTask task, SlotTasks slot, bool continues) => tx =>
+    private static Action<IStoreTransaction> Write(ClusterTask task, SlotTasks slot, bool continues) => tx =>
     {
         if (!continues)
         {
@@ -64,16 +63,16 @@ internal static class NodeReturn
         }
 
         tx.Update(WithMark(task, Continued).WithDesiredState(slot.Goal));
-        foreach (ApiTask replacement in slot.Runnable)
+        foreach (ClusterTask replacement in slot.Runnable)
         {
             tx.SetDesiredState(replacement.Id, TaskState.Shutdown);
         }
     };
 
-    private static string? GetMark(ApiTask task) =>
+    private static string? GetMark(ClusterTask task) =>
         task.Annotations is { } annotations && annotations.Labels.TryGetValue(Label, out string? mark) ? mark : null;
 
-    private static ApiTask WithMark(ApiTask task, string? mark)
+    private static ClusterTask WithMark(ClusterTask task, string? mark)
     {
         Annotations before = task.Annotations ?? new Annotations();
         IEnumerable<KeyValuePair<string, string>> others = before.Labels.Where(static l => l.Key != Label);

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Updates;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
@@ -23,14 +22,14 @@ internal static class RebalancedSlot
     /// </param>
     /// <param name="head">The current state.</param>
     /// <returns>The new task, which must start beside the main task. Null if there is none. An update of the service ends the move.</returns>
-    public static ApiTask? FindSuccessor(Service service, SlotTasks slot, ref ApiTask main, IStoreReader head)
+    public static ClusterTask? FindSuccessor(Service service, SlotTasks slot, ref ClusterTask main, IStoreReader head)
     {
         if (slot.Runnable.Length == 1)
         {
             return null;
         }
 
-        foreach (ApiTask task in slot.Runnable)
+        foreach (ClusterTask task in slot.Runnable)
         {
             if (RebalanceLabels.GetReplaced(task) != main.Id || task.ObservedState().IsTerminal() || NodeDrain.MustLeave(task, head)
                 || TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId)))

@@ -10,7 +10,7 @@ namespace Swarm.Orchestration.Slots;
 internal sealed class ServiceEntry(Service service)
 {
     private ServiceSpec? _spec;
-    private Api.Objects.Version? _version;
+    private ObjectVersion? _version;
     private Timestamp? _updateStarted;
     private JobStatus? _jobStatus;
     private bool _isBuilt;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
@@ -9,7 +9,7 @@ namespace Swarm.Orchestration.Slots;
 /// <param name="Main">The main task of the slot. Null for an empty slot.</param>
 /// <param name="Write">The transaction to run. Null if there is nothing to write.</param>
 /// <param name="Due">The time to check the slot again, even if nothing changed. Null means never.</param>
-internal readonly record struct SlotDecision(SlotInfo Info, ApiTask? Main, Action<IStoreTransaction>? Write, DateTimeOffset? Due)
+internal readonly record struct SlotDecision(SlotInfo Info, ClusterTask? Main, Action<IStoreTransaction>? Write, DateTimeOffset? Due)
 {
     /// <summary>An empty slot without a next change.</summary>
     public static SlotDecision Nothing { get; } = new(default, null, null, null);

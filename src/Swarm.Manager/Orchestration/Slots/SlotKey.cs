@@ -2,20 +2,19 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
 /// <summary>Identifies a slot, which has one running task of a service: a numbered slot, or a node for a global service.</summary>
 internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable<SlotKey>
 {
-    public static SlotKey Of(ApiTask task) => task.Slot != 0 ? Numbered(task.Slot) : new(0, task.NodeId);
+    public static SlotKey Of(ClusterTask task) => task.Slot != 0 ? Numbered(task.Slot) : new(0, task.NodeId);
 
     /// <summary>
     /// Gets the slot of a task of any service. Replicated jobs have slots from 0, as in SwarmKit. Their keys start at 1, because the number 0
     /// means a slot without a number.
     /// </summary>
-    public static SlotKey Of(ApiTask task, Service? service) =>
+    public static SlotKey Of(ClusterTask task, Service? service) =>
         service?.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob ? Numbered(task.Slot + 1) : Of(task);
 
     public static SlotKey Numbered(ulong slot) => new(slot, "");
@@ -25,7 +24,7 @@ internal readonly record struct SlotKey(ulong Slot, string NodeId) : IComparable
         service.Spec?.ModeCase == ServiceSpec.ModeOneofCase.ReplicatedJob ? Slot - 1 : Slot;
 
     /// <summary>Gets the tasks in this slot of a service.</summary>
-    public IEnumerable<ApiTask> GetTasks(Service service, IStoreReader state) =>
+    public IEnumerable<ClusterTask> GetTasks(Service service, IStoreReader state) =>
         Slot != 0 ? state.TasksBySlot(service.Id, ToTaskSlot(service)) : state.TasksByServiceAndNode(service.Id, NodeId);
 
     public int CompareTo(SlotKey other) =>

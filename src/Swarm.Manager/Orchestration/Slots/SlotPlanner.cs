@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
@@ -37,8 +36,8 @@ internal static class SlotPlanner
             return PlanInactive(slot);
         }
 
-        ApiTask main = SelectMain(service, slot, head);
-        ApiTask? successor = RebalancedSlot.FindSuccessor(service, slot, ref main, head);
+        ClusterTask main = SelectMain(service, slot, head);
+        ClusterTask? successor = RebalancedSlot.FindSuccessor(service, slot, ref main, head);
         var info = new SlotInfo(SlotState.Active, main.NodeId, main.ObservedState() == TaskState.Running);
         if (main.IsBeingReplaced())
         {
@@ -50,7 +49,7 @@ internal static class SlotPlanner
             ? RestartSupervisor.GetStartTime(main, slot, head, now, options)
             : now;
         bool early = due > now;
-        ApiTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
+        ClusterTask? kept = slot.Runnable.Length == 1 ? null : successor ?? KeepWhileStarting(service, slot, main, early, head);
         if (FindSurplus(slot, main, kept) is { } surplus)
         {
             return new SlotDecision(info, main, Write(surplus, TaskState.Shutdown), null);
@@ -73,11 +72,11 @@ internal static class SlotPlanner
     }
 
     // A separate method. Otherwise each call of the others would allocate memory for the lambda, even without a write.
-    internal static Action<IStoreTransaction> Write(ApiTask task, TaskState desired) => tx => tx.SetDesiredState(task.Id, desired);
+    internal static Action<IStoreTransaction> Write(ClusterTask task, TaskState desired) => tx => tx.SetDesiredState(task.Id, desired);
 
-    private static Action<IStoreTransaction> Keep(ApiTask task) => tx =>
+    private static Action<IStoreTransaction> Keep(ClusterTask task) => tx =>
     {
-        if (tx.Get<ApiTask>(task.Id) is { } current)
+        if (tx.Get<ClusterTask>(task.Id) is { } current)
         {
             tx.Update(current.WithReplacement(false));
         }
@@ -94,7 +93,7 @@ internal static class SlotPlanner
     }
 
     private static SlotDecision PlanSuccessor(
-        Service service, SlotKey key, SlotTasks slot, ApiTask main, bool mayReplace, IStoreReader head, SlotInfo info)
+        Service service, SlotKey key, SlotTasks slot, ClusterTask main, bool mayReplace, IStoreReader head, SlotInfo info)
     {
         if (!mayReplace || !RestartSupervisor.ShouldRestart(main, slot))
         {
@@ -114,16 +113,16 @@ internal static class SlotPlanner
     }
 
     // Selects the main task of the slot. Tasks with the current spec are preferred, then running tasks, then newer tasks.
-    private static ApiTask SelectMain(Service service, SlotTasks slot, IStoreReader head)
+    private static ClusterTask SelectMain(Service service, SlotTasks slot, IStoreReader head)
     {
-        ApiTask best = slot.Runnable[^1];
+        ClusterTask best = slot.Runnable[^1];
         if (slot.Runnable.Length == 1)
         {
             return best;
         }
 
         int bestRank = Rank(best);
-        foreach (ApiTask task in slot.Runnable.Reverse())
+        foreach (ClusterTask task in slot.Runnable.Reverse())
         {
             int rank = Rank(task);
             if (rank > bestRank)
@@ -134,7 +133,7 @@ internal static class SlotPlanner
 
         return best;
 
-        int Rank(ApiTask task)
+        int Rank(ClusterTask task)
         {
             Node? node = task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
             return (TaskFreshness.IsDirty(task, service, node) ? 0 : 2) + (task.ObservedState() == TaskState.Running ? 1 : 0);
@@ -142,9 +141,9 @@ internal static class SlotPlanner
     }
 
     // Finds a task that the slot no longer needs beside its main task.
-    private static ApiTask? FindSurplus(SlotTasks slot, ApiTask main, ApiTask? kept)
+    private static ClusterTask? FindSurplus(SlotTasks slot, ClusterTask main, ClusterTask? kept)
     {
-        foreach (ApiTask task in slot.Runnable)
+        foreach (ClusterTask task in slot.Runnable)
         {
             if (task.Id != main.Id && task.Id != kept?.Id)
             {
@@ -156,7 +155,7 @@ internal static class SlotPlanner
     }
 
     // With start-first, an update keeps the old task until the new task runs. Otherwise it keeps the old task until the new task can start.
-    private static ApiTask? KeepWhileStarting(Service service, SlotTasks slot, ApiTask main, bool early, IStoreReader head)
+    private static ClusterTask? KeepWhileStarting(Service service, SlotTasks slot, ClusterTask main, bool early, IStoreReader head)
     {
         if (main.ObservedState() == TaskState.Running)
         {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Work;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Slots;
 
@@ -12,15 +12,15 @@ internal sealed class SlotTasks
     /// <summary>Sorts the tasks of a slot.</summary>
     /// <param name="tasks">The tasks.</param>
     /// <param name="goal">The desired state of a task that must run: RUNNING, or COMPLETE for a job.</param>
-    public SlotTasks(IEnumerable<ApiTask> tasks, TaskState goal = TaskState.Running)
+    public SlotTasks(IEnumerable<ClusterTask> tasks, TaskState goal = TaskState.Running)
     {
         Goal = goal;
-        ApiTask[] all = [.. tasks];
+        ClusterTask[] all = [.. tasks];
         All = Array.TrueForAll(all, IsNeeded) ? all : Array.FindAll(all, IsNeeded);
         Array.Sort(All, ByAge);
 
         // Most slots have one task. Then both lists are the same.
-        Predicate<ApiTask> isRunnable = IsRunnable;
+        Predicate<ClusterTask> isRunnable = IsRunnable;
         if (goal == TaskState.Complete)
         {
             isRunnable = IsRunnableInJob;
@@ -33,19 +33,19 @@ internal sealed class SlotTasks
     public TaskState Goal { get; }
 
     /// <summary>All tasks of the slot. Do not modify the array.</summary>
-    public ApiTask[] All { get; }
+    public ClusterTask[] All { get; }
 
     /// <summary>The tasks that must run now or later. Do not modify the array.</summary>
-    public ApiTask[] Runnable { get; }
+    public ClusterTask[] Runnable { get; }
 
-    public ApiTask? Newest => All.Length == 0 ? null : All[^1];
+    public ClusterTask? Newest => All.Length == 0 ? null : All[^1];
 
     /// <summary>Compares the age of two tasks by their creation time.</summary>
     /// <remarks>
     /// If the times are equal, a task that runs until its replacement is ready is the oldest. Then a task that must stop is older than a task
     /// that must run. Then the task with the earlier status is older.
     /// </remarks>
-    public static int ByAge(ApiTask a, ApiTask b)
+    public static int ByAge(ClusterTask a, ClusterTask b)
     {
         int order = a.CreatedAt().CompareTo(b.CreatedAt());
         order = order != 0 ? order : b.IsBeingReplaced().CompareTo(a.IsBeingReplaced());
@@ -57,9 +57,9 @@ internal sealed class SlotTasks
     /// <summary>Gets the tasks that belong to one run of a job.</summary>
     public SlotTasks OfRun(ulong run) => Array.TrueForAll(All, t => t.GetRun() == run) ? this : new(All.Where(t => t.GetRun() == run), Goal);
 
-    private static bool IsNeeded(ApiTask task) => task.DesiredState < TaskState.Remove;
+    private static bool IsNeeded(ClusterTask task) => task.DesiredState < TaskState.Remove;
 
-    private static bool IsRunnable(ApiTask task) => task.DesiredState <= TaskState.Running;
+    private static bool IsRunnable(ClusterTask task) => task.DesiredState <= TaskState.Running;
 
-    private static bool IsRunnableInJob(ApiTask task) => task.DesiredState <= TaskState.Complete;
+    private static bool IsRunnableInJob(ClusterTask task) => task.DesiredState <= TaskState.Complete;
 }

@@ -5,7 +5,6 @@ using Swarm.Core;
 using Swarm.Orchestration.Slots;
 using Swarm.Scheduler;
 using static Swarm.Scheduler.PlacementReason;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Updates;
 
@@ -27,7 +26,7 @@ internal static class PullBeforeStop
     /// <summary>
     /// Finds the task that can run until its replacement is ready. Null if the slot has none, or if a replacement already failed.
     /// </summary>
-    public static ApiTask? FindOldTask(Service service, SlotTasks slot)
+    public static ClusterTask? FindOldTask(Service service, SlotTasks slot)
     {
         if (service.Spec?.Task?.Container is null
             || Array.Exists(slot.All, t => Equals(t.SpecVersion, service.SpecVersion) && RestartSupervisor.EndedByItself(t)))
@@ -39,7 +38,7 @@ internal static class PullBeforeStop
     }
 
     /// <summary>Gets whether the new task of a slot still needs time before the old task can stop.</summary>
-    public static bool IsPreparing(ApiTask task)
+    public static bool IsPreparing(ClusterTask task)
     {
         TaskState state = task.ObservedState();
         return state.IsTerminal()
@@ -53,7 +52,7 @@ internal static class PullBeforeStop
     public static DateTimeOffset GetStopRequest(SlotTasks slot, DateTimeOffset created)
     {
         DateTimeOffset latest = created;
-        foreach (ApiTask task in slot.All)
+        foreach (ClusterTask task in slot.All)
         {
             if (task.DesiredState > TaskState.Running && task.IsBeingReplaced() && task.Meta?.UpdatedAt.ToTime() is { } at && at > latest)
             {

@@ -7,7 +7,6 @@ using Swarm.Orchestration.Scheduling;
 using Swarm.Orchestration.Slots;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Updates;
 
@@ -30,7 +29,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     // Whether all nodes and all cluster volumes are loaded.
     private bool _hasAll;
     private DateTimeOffset _lastCheck;
-    private ApiTask? _newTask;
+    private ClusterTask? _newTask;
     private ServiceSpec? _newTaskSpec;
 
     // The reason why no node is suitable for a service. Valid until the next change.
@@ -60,10 +59,10 @@ internal sealed class ReplacementFit(PlacementOptions options)
             case Volume volume when _hasAll:
                 _placer.Nodes.AddOrUpdateVolume(volume);
                 break;
-            case ApiTask task when change.Action == ChangeAction.Remove:
+            case ClusterTask task when change.Action == ChangeAction.Remove:
                 _placer.Nodes.RemoveTask(task.Id);
                 break;
-            case ApiTask task:
+            case ClusterTask task:
                 AddOrUpdate(task, task.Meta?.UpdatedAt.ToTime() ?? DateTimeOffset.UnixEpoch);
                 break;
         }
@@ -94,7 +93,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
         try
         {
             PlacementFailure? failure = null;
-            foreach (ApiTask old in slot.Runnable)
+            foreach (ClusterTask old in slot.Runnable)
             {
                 Load(old.NodeId, head, now);
                 Release(slot);
@@ -110,7 +109,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
         }
         finally
         {
-            foreach (ApiTask old in slot.All)
+            foreach (ClusterTask old in slot.All)
             {
                 AddOrUpdate(old, now);
             }
@@ -118,7 +117,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
     }
 
     // The new tasks of all slots have the same requirements, so one task represents all of them.
-    private ApiTask GetNewTask(Service service, IStoreReader head, DateTimeOffset now)
+    private ClusterTask GetNewTask(Service service, IStoreReader head, DateTimeOffset now)
     {
         if (_newTask is null || _newTask.ServiceId != service.Id || !ReferenceEquals(_newTaskSpec, service.Spec))
         {
@@ -187,7 +186,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
         }
 
         _placer.Nodes.AddOrUpdateNode(Expected(node));
-        foreach (ApiTask task in head.TasksByNode(nodeId))
+        foreach (ClusterTask task in head.TasksByNode(nodeId))
         {
             _placer.Nodes.AddOrUpdateTask(task, now);
         }
@@ -195,13 +194,13 @@ internal sealed class ReplacementFit(PlacementOptions options)
 
     private void Release(SlotTasks slot)
     {
-        foreach (ApiTask old in slot.All)
+        foreach (ClusterTask old in slot.All)
         {
             _placer.Nodes.RemoveTask(old.Id);
         }
     }
 
-    private void AddOrUpdate(ApiTask task, DateTimeOffset now)
+    private void AddOrUpdate(ClusterTask task, DateTimeOffset now)
     {
         if (_loaded.Contains(task.NodeId))
         {

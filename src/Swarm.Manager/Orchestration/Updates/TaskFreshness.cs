@@ -3,7 +3,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Slots;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration;
 
@@ -22,7 +21,7 @@ internal static class TaskFreshness
     /// <param name="service">The service of the task.</param>
     /// <param name="node">The node of the task. Null if there is none.</param>
     /// <returns>True if the task matches the spec.</returns>
-    public static bool IsUpToDate(ApiTask task, Service service, Node? node)
+    public static bool IsUpToDate(ClusterTask task, Service service, Node? node)
     {
         ArgumentNullException.ThrowIfNull(task);
         ArgumentNullException.ThrowIfNull(service);
@@ -34,7 +33,7 @@ internal static class TaskFreshness
     /// the endpoint spec are equal. A missing value is equal to its default. It is also not replaced if only the placement changed and its node
     /// is still suitable.
     /// </summary>
-    internal static bool IsDirty(ApiTask task, Service service, Node? node)
+    internal static bool IsDirty(ClusterTask task, Service service, Node? node)
     {
         if (task.SpecVersion is { } version && version.Equals(service.SpecVersion))
         {

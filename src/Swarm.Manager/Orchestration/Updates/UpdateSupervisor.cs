@@ -7,7 +7,6 @@ using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Scheduler;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using State = Swarm.Api.UpdateStatus.Types.UpdateState;
 
 namespace Swarm.Orchestration.Updates;
@@ -35,7 +34,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     /// <param name="head">The current state.</param>
     /// <param name="now">The current time.</param>
     /// <returns>The time to check the slot again. Null means after the next change.</returns>
-    public DateTimeOffset? CheckSlot(ServiceEntry entry, SlotKey key, SlotTasks slot, ApiTask? main, IStoreReader head, DateTimeOffset now)
+    public DateTimeOffset? CheckSlot(ServiceEntry entry, SlotKey key, SlotTasks slot, ClusterTask? main, IStoreReader head, DateTimeOffset now)
     {
         UpdateProgress progress = entry.Update;
         progress.SetDirty(key, main is not null && TaskFreshness.IsDirty(main, entry.Service, NodeOf(main, head)));
@@ -145,7 +144,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     {
         bool runs = slot.Runnable.Any(static t => t.ObservedState() == TaskState.Running);
         bool keepOld = rules.StartFirst && runs;
-        ApiTask? replaced = rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot);
+        ClusterTask? replaced = rules.StartFirst ? null : PullBeforeStop.FindOldTask(service, slot);
         TaskState desired = keepOld
             ? TaskState.Running
             : RestartSupervisor.GetInitialState(slot, service.Spec?.Task?.Restart, updated: true, head);
@@ -156,13 +155,13 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         {
             if (!keepOld)
             {
-                foreach (ApiTask old in slot.Runnable)
+                foreach (ClusterTask old in slot.Runnable)
                 {
                     if (old.Id != replaced?.Id)
                     {
                         tx.SetDesiredState(old.Id, TaskState.Shutdown);
                     }
-                    else if (tx.Get<ApiTask>(old.Id) is { } current)
+                    else if (tx.Get<ClusterTask>(old.Id) is { } current)
                     {
                         tx.Update(current.WithReplacement(true));
                     }
@@ -178,7 +177,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     {
         UpdateProgress progress = entry.Update;
         DateTimeOffset began = entry.Service.UpdateStatus.StartedAt.ToTime() ?? DateTimeOffset.UnixEpoch;
-        List<ApiTask> fresh = FindNewTasks(slot, entry.Service.SpecVersion, began);
+        List<ClusterTask> fresh = FindNewTasks(slot, entry.Service.SpecVersion, began);
 
         // A slot that was only just added needs no update. After a change of leader, old tasks in a slot show that it was updated.
         if (fresh.Count == 0 || (!progress.IsUpdated(key) && fresh.Count == slot.All.Length))
@@ -189,7 +188,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         progress.SetUpdated(key);
         UpdateRules rules = UpdateRules.Of(entry.Service);
         DateTimeOffset? started = null;
-        foreach (ApiTask task in fresh)
+        foreach (ClusterTask task in fresh)
         {
             if (FailedEarly(progress, task, rules))
             {
@@ -233,10 +232,10 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         return free;
     }
 
-    private static List<ApiTask> FindNewTasks(SlotTasks slot, Api.Objects.Version? version, DateTimeOffset began)
+    private static List<ClusterTask> FindNewTasks(SlotTasks slot, ObjectVersion? version, DateTimeOffset began)
     {
-        var tasks = new List<ApiTask>(capacity: 1);
-        foreach (ApiTask task in slot.All)
+        var tasks = new List<ClusterTask>(capacity: 1);
+        foreach (ClusterTask task in slot.All)
         {
             if (Equals(task.SpecVersion, version) && task.CreatedAt() >= began)
             {
@@ -247,7 +246,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         return tasks;
     }
 
-    private static bool FailedEarly(UpdateProgress progress, ApiTask task, UpdateRules rules)
+    private static bool FailedEarly(UpdateProgress progress, ClusterTask task, UpdateRules rules)
     {
         if (task.ObservedState() <= TaskState.Running)
         {
@@ -272,7 +271,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
     }
 
     /// <summary>Whether the work of a task has ended without an error, and the restart policy does not start it again.</summary>
-    public static bool CompletedAsExpected(ApiTask task) =>
+    public static bool CompletedAsExpected(ClusterTask task) =>
         task.ObservedState() == TaskState.Complete
         && task.Spec?.Restart is { Condition: not RestartPolicy.Types.RestartCondition.Any };
 
@@ -301,7 +300,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
             };
             tx.Update(service
                 .WithSpec(service.PreviousSpec)
-                .WithSpecVersion(service.PreviousSpecVersion ?? new Api.Objects.Version { Index = tx.EntryIndex })
+                .WithSpecVersion(service.PreviousSpecVersion ?? new ObjectVersion { Index = tx.EntryIndex })
                 .WithPreviousSpec(null)
                 .WithPreviousSpecVersion(null)
                 .WithUpdateStatus(status));
@@ -326,7 +325,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
         }));
     }
 
-    private static Node? NodeOf(ApiTask task, IStoreReader head) => task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
+    private static Node? NodeOf(ClusterTask task, IStoreReader head) => task.NodeId.Length > 0 ? head.Get<Node>(task.NodeId) : null;
 
     /// <summary>The next step of an update. The default value means that the update waits for a change.</summary>
     /// <param name="Write">The transaction to run. Null if there is nothing to write now.</param>

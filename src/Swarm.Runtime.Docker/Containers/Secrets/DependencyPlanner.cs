@@ -4,7 +4,6 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Secrets;
 
@@ -17,7 +16,7 @@ internal static class DependencyPlanner
     /// <summary>Gets the files in the order of the specification, secrets first.</summary>
     /// <exception cref="TaskControllerException">Fatal: the engine is on another host, or a target is not a valid file name. Temporary: a
     /// secret or config has not arrived on this node.</exception>
-    public static IReadOnlyList<DependencyFile> Plan(ApiTask task, ContainerSpec spec, ContainerPlanContext context)
+    public static IReadOnlyList<DependencyFile> Plan(ClusterTask task, ContainerSpec spec, ContainerPlanContext context)
     {
         List<DependencyFile> files = [];
         var dependencies = new TemplatedDependencies(context.Dependencies, task, spec.Env, context.Node);

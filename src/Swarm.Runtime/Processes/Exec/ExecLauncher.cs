@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Win32.SafeHandles;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -21,7 +21,7 @@ internal static class ExecLauncher
     /// <exception cref="TaskControllerException">The program cannot run on this node. The message contains the reason.</exception>
     /// <exception cref="IOException">The start failed. No process runs.</exception>
     public static ProcessExec Launch(
-        ApiTask task, ExecStart start, IEnumerable<string> variables, TaskRecord record, TaskDirectory directory, RunServices services,
+        ClusterTask task, ExecStart start, IEnumerable<string> variables, TaskRecord record, TaskDirectory directory, RunServices services,
         TaskNamespace? network)
     {
         ProcessPlan plan = ProcessPlanner.Plan(CreateTask(task, start), services.Options, record.FindServiceUser(directory));
@@ -71,7 +71,7 @@ internal static class ExecLauncher
     }
 
     // The planner then applies the same rules and defaults as for the command of the task.
-    private static ApiTask CreateTask(ApiTask task, ExecStart start)
+    private static ClusterTask CreateTask(ClusterTask task, ExecStart start)
     {
         ProcessSpec spec = ProcessPlanner.ReadSpec(task).Clone();
         spec.Command = start.Command.FirstOrDefault() ?? "";

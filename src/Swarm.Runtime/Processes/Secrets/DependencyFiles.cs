@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -32,7 +32,7 @@ internal sealed class DependencyFiles(ProcessExecutorOptions options)
     /// <summary>Writes the files of a task. Deletes old files first.</summary>
     /// <exception cref="TaskControllerException">A secret or config of the task is missing on this node, or its name is not a valid file
     /// name.</exception>
-    public void Write(string directory, ApiTask task, ITaskDependencies dependencies, UserAccount? user)
+    public void Write(string directory, ClusterTask task, ITaskDependencies dependencies, UserAccount? user)
     {
         (string Name, ByteString Data)[] secrets =
             Name(TaskReferences.Secrets(task, dependencies).Select(static s => ((Annotations?)s.Spec.Annotations, s.Spec.Data)));

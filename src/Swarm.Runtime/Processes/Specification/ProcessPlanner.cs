@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -29,7 +29,7 @@ internal static partial class ProcessPlanner
 
     /// <summary>Reads the payload of a task.</summary>
     /// <exception cref="TaskControllerException">The payload is not a <see cref="ProcessSpec"/>.</exception>
-    public static ProcessSpec ReadSpec(ApiTask task)
+    public static ProcessSpec ReadSpec(ClusterTask task)
     {
         try
         {
@@ -50,7 +50,7 @@ internal static partial class ProcessPlanner
     /// Whether a task runs as the user of its service, because neither its specification nor the options select a user. If its working
     /// directory belongs to <c>nobody</c>, the task runs as <c>nobody</c>, as in earlier versions.
     /// </summary>
-    public static bool NeedsServiceUser(ApiTask task, ProcessExecutorOptions options) =>
+    public static bool NeedsServiceUser(ClusterTask task, ProcessExecutorOptions options) =>
         LibC.IsRoot && options.DefaultUser.Length == 0 && ReadSpec(task) is { User.Length: 0, Dir: var directory }
         && !(Directory.Exists(directory) && FileStatus.Get(directory, followLink: true).User == UserAccount.FindNobody().Uid);
 
@@ -59,7 +59,7 @@ internal static partial class ProcessPlanner
     /// <param name="options">The options.</param>
     /// <param name="own">The user of its service. Null if the task has no such user.</param>
     /// <exception cref="TaskControllerException">The task cannot run on this node. The message contains the reason.</exception>
-    public static ProcessPlan Plan(ApiTask task, ProcessExecutorOptions options, UserAccount? own)
+    public static ProcessPlan Plan(ClusterTask task, ProcessExecutorOptions options, UserAccount? own)
     {
         ProcessSpec spec = ReadSpec(task);
         foreach (string text in spec.Args.Concat(spec.Env).Append(spec.Command).Append(spec.Dir))

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -14,7 +14,7 @@ internal static class ProcessTemplates
 {
     /// <summary>Gets the task without templates.</summary>
     /// <exception cref="TaskControllerException">A template is invalid or not supported.</exception>
-    public static ApiTask Expand(ApiTask task, ProcessSpec spec, NodeDescription node, TemplatedDependencies dependencies)
+    public static ClusterTask Expand(ClusterTask task, ProcessSpec spec, NodeDescription node, TemplatedDependencies dependencies)
     {
         if (!spec.Env.Append(spec.Dir).Any(static text => text.Contains("{{", StringComparison.Ordinal)))
         {
@@ -26,7 +26,7 @@ internal static class ProcessTemplates
         expanded.Env.Clear();
         expanded.Env.AddRange(spec.Env.Select(dependencies.CreateVariableTemplate().ExpandVariable));
         expanded.Dir = template.Expand(spec.Dir, "the working directory");
-        ApiTask result = task.Clone();
+        ClusterTask result = task.Clone();
         result.Spec.Generic = ProcessExecutor.Pack(expanded);
         return result;
     }

@@ -4,8 +4,8 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Swarm.Api.Objects;
 using Swarm.Unix;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -60,7 +60,7 @@ internal sealed class ServiceUsers
 
     /// <summary>Reserves the user of a task, until <see cref="Release"/>.</summary>
     /// <exception cref="TaskControllerException">This machine has no free user id.</exception>
-    public ServiceUser Reserve(ApiTask task)
+    public ServiceUser Reserve(ClusterTask task)
     {
         const int maxAttempts = 1000;
         UserRange range = _range ?? throw new TaskControllerException(
@@ -91,7 +91,7 @@ internal sealed class ServiceUsers
     /// <param name="cancellationToken">Cancels the call. It has no effect while the storage does not respond.</param>
     /// <returns>The user. Null if a volume has files of other users, for example of <c>nobody</c>.</returns>
     /// <exception cref="TaskControllerException">The volumes belong to different users.</exception>
-    public ServiceUser? Reserve(ApiTask task, IReadOnlyList<string> volumes, CancellationToken cancellationToken = default)
+    public ServiceUser? Reserve(ClusterTask task, IReadOnlyList<string> volumes, CancellationToken cancellationToken = default)
     {
         // Storage that does not respond must only delay its own tasks. So this first access needs no lock.
         _ = volumes.Count(IsNew);

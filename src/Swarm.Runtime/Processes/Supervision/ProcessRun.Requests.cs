@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Process;
 
@@ -9,7 +9,7 @@ internal sealed partial class ProcessRun
 {
     /// <summary>Starts a program in the task. The task must be running.</summary>
     public async Task<ITaskExec> StartExecAsync(
-        ApiTask task, ITaskDependencies dependencies, ExecStart start, CancellationToken cancellationToken)
+        ClusterTask task, ITaskDependencies dependencies, ExecStart start, CancellationToken cancellationToken)
     {
         TaskRecord record = IsRunning ? _record! : throw new TaskControllerException($"task {TaskId} does not run");
         TaskNamespace? network = await dependencies.Networks.CreateNamespaceAsync(task, cancellationToken);

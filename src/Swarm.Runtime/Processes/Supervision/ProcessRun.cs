@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Process;
 
@@ -99,7 +99,7 @@ internal sealed partial class ProcessRun : IDisposable
     }
 
     /// <summary>Validates the task, and creates its directories and files. Removes them again after an error.</summary>
-    public async Task PrepareAsync(ApiTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
+    public async Task PrepareAsync(ClusterTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
     {
         RequireState();
         lock (_lock)
@@ -125,7 +125,7 @@ internal sealed partial class ProcessRun : IDisposable
     /// Starts the supervisor and waits until it has started the command. First connects the task to its networks, and waits while the
     /// maximum number of commands start.
     /// </summary>
-    public async Task StartAsync(ApiTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
+    public async Task StartAsync(ClusterTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
     {
         RequireState();
         ThrowIfStarted(State);
@@ -150,7 +150,7 @@ internal sealed partial class ProcessRun : IDisposable
     }
 
     private async Task StartNowAsync(
-        ApiTask task, ITaskDependencies dependencies, TaskNamespace? network, CancellationToken cancellationToken)
+        ClusterTask task, ITaskDependencies dependencies, TaskNamespace? network, CancellationToken cancellationToken)
     {
         TaskRecord record;
         lock (_lock)

@@ -2,7 +2,7 @@
 using Swarm.Unix;
 
 using Microsoft.Win32.SafeHandles;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Process;
 
@@ -21,7 +21,7 @@ internal static class SupervisorLauncher
     /// <param name="onStarted">Called before the command starts, with the new record and a descriptor of the supervisor.</param>
     /// <exception cref="IOException">The start failed. No process runs.</exception>
     public static void Launch(
-        ApiTask task, ProcessPlan plan, TaskRecord record, TaskDirectory directory, ProcessExecutorOptions options,
+        ClusterTask task, ProcessPlan plan, TaskRecord record, TaskDirectory directory, ProcessExecutorOptions options,
         TaskNamespace? network, Action<TaskRecord, SafeFileHandle> onStarted)
     {
         using SafeFileHandle report = SupervisorReport.Create(directory.Report);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -12,7 +12,7 @@ namespace Swarm.Runtime.Process;
 internal static class TaskEnvironment
 {
     public static List<string> Make(
-        ApiTask task, ProcessPlan plan, TaskDirectory directory, bool hasRelativePaths, string dependencyDirectory, ProcessExecutorOptions options)
+        ClusterTask task, ProcessPlan plan, TaskDirectory directory, bool hasRelativePaths, string dependencyDirectory, ProcessExecutorOptions options)
     {
         var variables = new SortedDictionary<string, string>(StringComparer.Ordinal) { ["PATH"] = options.SearchPath };
         foreach (string name in options.PassedVariables)
@@ -56,7 +56,7 @@ internal static class VolumeVariables
     /// <param name="task">The task, with the volumes that the managers selected.</param>
     /// <param name="dependencies">The volumes of this node.</param>
     /// <exception cref="TaskControllerException">Temporary: a volume is not available yet.</exception>
-    public static IEnumerable<string> Of(ApiTask task, ITaskDependencies dependencies) => task.GetVolumes().Select(volume =>
+    public static IEnumerable<string> Of(ClusterTask task, ITaskDependencies dependencies) => task.GetVolumes().Select(volume =>
     {
         string path = dependencies.GetVolumePath(volume.Id) ?? throw new TaskControllerException(
             TaskControllerErrorKind.Temporary, $"cluster volume {volume.Source} is not available on this node yet");

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Process;
 
@@ -9,7 +9,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
 {
     /// <summary>Prepares a task. Removes everything again after an error.</summary>
     /// <returns>The record that was stored on disk.</returns>
-    public async Task<TaskRecord> RunAsync(ApiTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
+    public async Task<TaskRecord> RunAsync(ClusterTask task, ITaskDependencies dependencies, CancellationToken cancellationToken)
     {
         try
         {
@@ -34,7 +34,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
     }
 
     private async Task<TaskRecord> RunAsync(
-        ApiTask task, ITaskDependencies dependencies, ServiceUser? user, CancellationToken cancellationToken)
+        ClusterTask task, ITaskDependencies dependencies, ServiceUser? user, CancellationToken cancellationToken)
     {
         ProcessPlan plan = ProcessPlanner.Plan(
             task, services.Options, user is null ? null : UserAccount.OfService(user.Id, directory));
@@ -79,7 +79,7 @@ internal sealed class TaskPreparation(string taskId, TaskDirectory directory, Ta
     /// Creates the secrets and configs of a task again if they are missing. After a restart of the machine, the files in memory are lost,
     /// but the record on disk still exists.
     /// </summary>
-    public void RestoreDependencies(ApiTask task, ITaskDependencies dependencies, TaskRecord record, ProcessPlan plan)
+    public void RestoreDependencies(ClusterTask task, ITaskDependencies dependencies, TaskRecord record, ProcessPlan plan)
     {
         if (!Directory.Exists(DependencyFiles.Configs(record.DependencyDirectory)))
         {

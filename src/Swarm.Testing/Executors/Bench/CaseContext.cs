@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Testing;
 
@@ -39,7 +38,7 @@ internal sealed class CaseContext
     {
         string id = SystemIdGenerator.Instance.NewId();
         work ??= ConformanceWork.UntilStopped;
-        var task = new ApiTask
+        var task = new ClusterTask
         {
             Id = id,
             ServiceId = "conformance",

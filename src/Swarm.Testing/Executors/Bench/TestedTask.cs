@@ -1,14 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Testing;
 
 /// <summary>A task under test and its current controller.</summary>
-internal sealed class TestedTask(CaseContext bench, ApiTask task, ITaskDependencies dependencies)
+internal sealed class TestedTask(CaseContext bench, ClusterTask task, ITaskDependencies dependencies)
 {
     private ITaskController? _controller;
 
-    public ApiTask Task { get; } = task;
+    public ClusterTask Task { get; } = task;
 
     public ITaskController Controller => _controller ??= bench.Executor.CreateController(Task, dependencies);
 

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Testing;
 
@@ -49,7 +48,7 @@ internal static class ContractCases
 
     private static async Task ForeignAsync(CaseContext bench)
     {
-        var foreign = new ApiTask
+        var foreign = new ClusterTask
         {
             Id = SystemIdGenerator.Instance.NewId(),
             Spec = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "no-such-runtime" } },

@@ -8,7 +8,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Networking.Agent.Checks;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Tests.Checks;
 
@@ -56,7 +55,7 @@ public sealed class NetworkCheckExecutorTests
     [Fact]
     public async Task Task_NodeWithoutNetworks_FailsWithTheReason()
     {
-        ApiTask task = Create("name web.front");
+        ClusterTask task = Create("name web.front");
         task.Networks.Add(new NetworkAttachment
         {
             Network = new Network { Spec = new NetworkSpec { Annotations = new Annotations { Name = "front" } } }, Addresses = { "10.0.1.5/24" },
@@ -80,7 +79,7 @@ public sealed class NetworkCheckExecutorTests
         Assert.Equal((RuntimePlugins.PluginType, RuntimeNames.NetworkCheck), (plugin.Type, plugin.Name));
     }
 
-    private static ApiTask Create(params string[] checks) => new()
+    private static ClusterTask Create(params string[] checks) => new()
     {
         Id = "task",
         Spec = new TaskSpec

@@ -2,10 +2,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Security.Cryptography;
+using Swarm.Api.Objects;
 using Swarm.Networking.Dns;
 using Swarm.Networking.Links;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Tests.Checks;
 
@@ -52,13 +52,13 @@ internal sealed class TwoTasks : ITaskNetworks, IAsyncDisposable
     /// <summary>Gets the TCP port on which the second task listens.</summary>
     public int Port => ((IPEndPoint)_server.LocalEndPoint!).Port;
 
-    public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(new TaskNamespace($"/run/netns/{_name}", _resolvConf));
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
-    public Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
+    public Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
     public Task ReleaseAsync(string taskId, CancellationToken cancellationToken = default) => Task.CompletedTask;
 

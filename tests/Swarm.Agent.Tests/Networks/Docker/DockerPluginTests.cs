@@ -9,7 +9,6 @@ using Swarm.Api.Objects;
 using Swarm.Networking.Agent.Containers;
 using Swarm.Networking.Agent.Docker;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Tests.Docker;
 
@@ -260,7 +259,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
 
         TaskControllerException error = await Assert.ThrowsAsync<TaskControllerException>(() => plugin.GetNetworksAsync(TaskOf("task1", "10.0.1.5"), Cancel));
         Assert.Contains($"cannot create {file}", error.Message, StringComparison.Ordinal);
-        Assert.Empty(await plugin.GetNetworksAsync(new ApiTask { Id = "task2" }, Cancel));
+        Assert.Empty(await plugin.GetNetworksAsync(new ClusterTask { Id = "task2" }, Cancel));
         Assert.Null(plugin.Networks);
     }
 
@@ -277,7 +276,7 @@ public sealed class DockerPluginTests : IAsyncLifetime
         Assert.Contains("another node uses it. Use another path for the state directory.", error.Message, StringComparison.Ordinal);
     }
 
-    private static ApiTask TaskOf(string id, string address) => new()
+    private static ClusterTask TaskOf(string id, string address) => new()
     {
         Id = id,
         Networks =

@@ -11,7 +11,6 @@ using Swarm.Security;
 using Swarm.Simulation;
 using Swarm.Store;
 using Swarm.Store.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Networking.Agent.Tests.Following;
 
@@ -73,7 +72,7 @@ internal sealed class DrainWorld
     {
         Write(transaction =>
         {
-            if (transaction.Get<ApiTask>(id) is null)
+            if (transaction.Get<ClusterTask>(id) is null)
             {
                 transaction.Create(CreateTask(id, IdOf(node)));
             }
@@ -83,7 +82,7 @@ internal sealed class DrainWorld
 
     /// <summary>Requests that a task stops. Does not wait until it has stopped.</summary>
     public void StopTask(string id) =>
-        Write(transaction => transaction.Update(transaction.Get<ApiTask>(id)!.WithDesiredState(TaskState.Shutdown)));
+        Write(transaction => transaction.Update(transaction.Get<ClusterTask>(id)!.WithDesiredState(TaskState.Shutdown)));
 
     /// <summary>Ends the leadership of the manager. It leads again after a short time.</summary>
     public void LoseLeadership() => _loseLeadership();
@@ -102,7 +101,7 @@ internal sealed class DrainWorld
         Attachments = { CreateAttachment(IdOf(number)) },
     };
 
-    private static ApiTask CreateTask(string id, string nodeId) => new()
+    private static ClusterTask CreateTask(string id, string nodeId) => new()
     {
         Id = id,
         NodeId = nodeId,
@@ -110,7 +109,7 @@ internal sealed class DrainWorld
         ServiceAnnotations = new Annotations { Name = "web" },
         Slot = 1,
         DesiredState = TaskState.Running,
-        Status = new Api.Objects.TaskStatus { State = TaskState.Assigned },
+        Status = new ClusterTaskStatus { State = TaskState.Assigned },
         Spec = new TaskSpec { Generic = InProcessExecutor.Pack(new InProcessSpec { Name = Work }) },
         Networks = { CreateAttachment(id) },
     };

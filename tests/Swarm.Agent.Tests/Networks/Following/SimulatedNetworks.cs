@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Runtime;
-using ApiTask = Swarm.Api.Objects.Task;
 using NetworkTaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Networking.Agent.Tests.Following;
@@ -23,13 +22,13 @@ internal sealed class SimulatedNetworks(TimeProvider time, TimeSpan applyTime) :
     /// <summary>Checks whether the balancer of this node sends new connections to a task.</summary>
     public bool SendsConnectionsTo(string taskId) => _tasks.GetValueOrDefault(taskId) == NetworkTaskState.Ready;
 
-    public Task<TaskNamespace?> CreateNamespaceAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<TaskNamespace?> CreateNamespaceAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<TaskNamespace?>(null);
 
-    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ApiTask task, CancellationToken cancellationToken = default) =>
+    public Task<IReadOnlyList<ContainerNetwork>> GetContainerNetworksAsync(ClusterTask task, CancellationToken cancellationToken = default) =>
         Task.FromResult<IReadOnlyList<ContainerNetwork>>([]);
 
-    public async Task DrainAsync(ApiTask task, CancellationToken cancellationToken = default)
+    public async Task DrainAsync(ClusterTask task, CancellationToken cancellationToken = default)
     {
         if (_tasks.GetValueOrDefault(task.Id) != NetworkTaskState.Drained)
         {

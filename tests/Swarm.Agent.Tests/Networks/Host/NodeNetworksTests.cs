@@ -6,6 +6,7 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Kernel.Tests.Overlays;
 using Swarm.Networking.Agent.Tests.Mapping;
@@ -186,7 +187,7 @@ public sealed class NodeNetworksTests : IAsyncDisposable
         NetworkChange again = Network("again", "back", 4098, "10.0.2.0/24", "10.0.2.201/24");
         await _hosts.First.Manager.SendAsync(again);
         var attachment = new Api.Objects.NetworkAttachment { Network = again.Network.Network, Addresses = { "10.0.2.11/24" } };
-        TaskNamespace? created = await _hosts.First.Networks.CreateNamespaceAsync(new Api.Objects.Task { Id = "task3", Networks = { attachment } });
+        TaskNamespace? created = await _hosts.First.Networks.CreateNamespaceAsync(new ClusterTask { Id = "task3", Networks = { attachment } });
         using NetworkNamespace current = NetworkNamespace.Open(created!.Path);
         int currentLink = GetLinkIndex(current, "eth0");
         Assert.Equal(formerLink, GetLinkIndex(former, "eth1"));

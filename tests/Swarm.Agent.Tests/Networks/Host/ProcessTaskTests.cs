@@ -6,7 +6,6 @@ using Swarm.Api.Objects;
 using Swarm.Runtime;
 using Swarm.Runtime.Process;
 using static Swarm.Networking.Agent.Tests.Mapping.Cluster;
-using ApiTask = Swarm.Api.Objects.Task;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Networking.Agent.Tests.Host;
@@ -60,7 +59,7 @@ public sealed class ProcessTaskTests : IAsyncDisposable
         {
             StateDirectory = _directory.FullName, CgroupDirectory = "", DefaultUser = "root",
         });
-        ApiTask task = TaskObject(1, networks.Length == 0 ? [] : [IngressNetwork(), .. networks]);
+        ClusterTask task = TaskObject(1, networks.Length == 0 ? [] : [IngressNetwork(), .. networks]);
         task.Spec = new TaskSpec { Generic = ProcessExecutor.Pack(new ProcessSpec { Command = "/bin/sh", Args = { "-c", script } }) };
         await using ITaskController controller = executor.CreateController(task, new Dependencies(_hosts.First.Networks));
         await controller.PrepareAsync();

@@ -5,7 +5,6 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Networking.Agent.Mapping;
-using ApiTask = Swarm.Api.Objects.Task;
 using TaskState = Swarm.Api.Ext.NetworkTask.Types.State;
 
 namespace Swarm.Networking.Agent.Tests.Mapping;
@@ -97,9 +96,9 @@ internal static class Cluster
     public static NetworkAddresses At(string network, params string[] addresses) => new() { NetworkId = network, Addresses = { addresses } };
 
     /// <summary>A task object as an executor receives it.</summary>
-    public static ApiTask TaskObject(int number, params NetworkChange[] networks)
+    public static ClusterTask TaskObject(int number, params NetworkChange[] networks)
     {
-        var task = new ApiTask { Id = $"task{number}", ServiceId = "svcweb" };
+        var task = new ClusterTask { Id = $"task{number}", ServiceId = "svcweb" };
         task.Networks.AddRange(networks.Select(n => new NetworkAttachment
         {
             Network = n.Network.Network,

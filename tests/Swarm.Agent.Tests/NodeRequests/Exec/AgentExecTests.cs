@@ -4,6 +4,7 @@ using Grpc.Core;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Runtime;
 
@@ -128,7 +129,7 @@ public sealed class AgentExecTests
         _world.Executor.ReconciliationReady = ready.Task;
         _world.Crash();
         _world.OtherStore = new InMemoryTaskStateStore();
-        _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new TaskStatus { State = TaskState.Running })));
+        _manager.Assign(Samples.Put(Samples.Task("t1").WithStatus(new ClusterTaskStatus { State = TaskState.Running })));
         _world.Start();
         _world.Until(() => _manager.Requests != before && _world.Agent.TaskCounts.Count > 0, "the new stream of requests");
 

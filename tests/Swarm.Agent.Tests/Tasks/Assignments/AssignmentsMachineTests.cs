@@ -4,7 +4,6 @@ using Swarm.Agent.Assignments;
 using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests.Assignments;
 
@@ -33,7 +32,7 @@ public sealed class AssignmentsMachineTests
     [Fact]
     public void Step_CompleteWithoutUsedDependencies_KeepsThemUntilNothingUsesThem()
     {
-        ApiTask task = Samples.Task("t1");
+        ClusterTask task = Samples.Task("t1");
         task.Spec.ResourceReferences.Add(new ResourceReference { ResourceId = "s", ResourceType = ResourceType.Secret });
         task.Spec.Container = new ContainerSpec();
         task.Spec.Container.Secrets.Add(new SecretReference { SecretId = "file" });

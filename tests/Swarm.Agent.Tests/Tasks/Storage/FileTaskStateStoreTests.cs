@@ -3,7 +3,6 @@ using Swarm.Agent.Tests.Fakes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Agent.Tests;
 
@@ -287,8 +286,8 @@ public sealed class FileTaskStateStoreTests : IDisposable
 
     private static TaskStateWrite Put(string id, TaskState? state, bool assigned = true, int padding = 0, string serviceId = "s")
     {
-        ApiTask task = Samples.Task(id, serviceId: serviceId);
+        ClusterTask task = Samples.Task(id, serviceId: serviceId);
         task.LogDriver = new Driver { Name = new string('x', padding) };
-        return new TaskStateWrite(id, new StoredTask(task, state is null ? null : new TaskStatus { State = state.Value }, assigned));
+        return new TaskStateWrite(id, new StoredTask(task, state is null ? null : new ClusterTaskStatus { State = state.Value }, assigned));
     }
 }

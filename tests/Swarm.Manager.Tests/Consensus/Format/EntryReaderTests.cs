@@ -2,7 +2,6 @@
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Consensus;
 
@@ -11,7 +10,7 @@ public sealed class EntryReaderTests
     [Fact]
     public void Read_TasksWithEqualSpecs_ShareOneSpec()
     {
-        ApiTask other = TestObjects.Task("c", "n3", TaskState.Assigned, "secret");
+        ClusterTask other = TestObjects.Task("c", "n3", TaskState.Assigned, "secret");
         byte[] entry = Entry(TestObjects.Task("a", "n1"), TestObjects.Task("b", "n2"), other).ToByteArray();
 
         InternalRaftRequest read = EntryReader.Read(entry);
@@ -25,10 +24,10 @@ public sealed class EntryReaderTests
     [Fact]
     public void Read_AnyBytes_HasTheResultOfTheParser()
     {
-        InternalRaftRequest request = Entry(TestObjects.Task("a", "n1"), new ApiTask { Id = "b" }, TestObjects.Task("c", ""));
+        InternalRaftRequest request = Entry(TestObjects.Task("a", "n1"), new ClusterTask { Id = "b" }, TestObjects.Task("c", ""));
         request.Id = 300;
         request.Action.Add(new StoreAction { Action = StoreActionKind.StoreActionUpdate, Node = TestObjects.Node("n1") });
-        request.Action.Add(new StoreAction { Task = new ApiTask { Id = "d" } });
+        request.Action.Add(new StoreAction { Task = new ClusterTask { Id = "d" } });
         request.Action.Add(new StoreAction { Action = StoreActionKind.StoreActionRemove });
         byte[] entry = request.ToByteArray();
         for (int length = 0; length <= entry.Length; length++)
@@ -50,8 +49,8 @@ public sealed class EntryReaderTests
     [Fact]
     public void Read_TaskWithTwoSpecs_MergesThem()
     {
-        byte[] first = new ApiTask { Spec = new TaskSpec { ForceUpdate = 1 } }.ToByteArray();
-        byte[] second = new ApiTask { Spec = new TaskSpec { LogDriver = new Driver { Name = "json-file" } } }.ToByteArray();
+        byte[] first = new ClusterTask { Spec = new TaskSpec { ForceUpdate = 1 } }.ToByteArray();
+        byte[] second = new ClusterTask { Spec = new TaskSpec { LogDriver = new Driver { Name = "json-file" } } }.ToByteArray();
 
         // Each field with a message has a tag, then the length.
         byte[] action = [0x08, 1, 0x22, (byte)(first.Length + second.Length), .. first, .. second];
@@ -63,7 +62,7 @@ public sealed class EntryReaderTests
         AssertSameResult(entry);
     }
 
-    private static InternalRaftRequest Entry(params ApiTask[] tasks)
+    private static InternalRaftRequest Entry(params ClusterTask[] tasks)
     {
         var request = new InternalRaftRequest();
         request.Action.AddRange(tasks.Select(static t => new StoreAction { Action = StoreActionKind.StoreActionCreate, Task = t }));

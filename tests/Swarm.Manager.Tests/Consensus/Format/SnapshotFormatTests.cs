@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.Tests.Backup;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Manager.Tests.Consensus;
 
@@ -89,7 +88,7 @@ public sealed class SnapshotFormatTests
     [
         new Node { Id = "node1", Description = new NodeDescription { Hostname = new string('h', 70_000) } },
         RandomStore.Cluster("cluster1"),
-        new ApiTask { Id = "task1", Status = new Api.Objects.TaskStatus { State = TaskState.Running } },
+        new ClusterTask { Id = "task1", Status = new ClusterTaskStatus { State = TaskState.Running } },
         .. RandomStore.Objects(seed).Reverse(),
     ]);
 

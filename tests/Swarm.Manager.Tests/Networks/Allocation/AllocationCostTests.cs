@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests.Allocation;
 
@@ -32,8 +31,8 @@ public sealed class AllocationCostTests
 
         // One task ends, and another one gets its address.
         string ended = world.State.TasksByService("waiting").First(static t => t.Status.State == TaskState.Assigned).Id;
-        Costs costs = world.Measure(() => world.Run(tx => tx.Update(tx.Get<ApiTask>(ended)!
-            .WithStatus(new Api.Objects.TaskStatus { State = TaskState.Failed, Timestamp = tx.Now }))));
+        Costs costs = world.Measure(() => world.Run(tx => tx.Update(tx.Get<ClusterTask>(ended)!
+            .WithStatus(new ClusterTaskStatus { State = TaskState.Failed, Timestamp = tx.Now }))));
 
         Assert.InRange(costs.Reads, 1, 1_000);
     }
@@ -58,7 +57,7 @@ public sealed class AllocationCostTests
     private static Costs Create(CostWorld world, string id, int tasks) => world.Measure(() => world.Run(tx => tx.Create(new Service
     {
         Id = id,
-        SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
+        SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
         Spec = TestSpecs.Replicated(id, (ulong)tasks, static s => s.Join("net-large")),
     })));
 }

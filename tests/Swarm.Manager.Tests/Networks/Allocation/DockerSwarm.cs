@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using VirtualIP = Swarm.Api.Objects.Endpoint.Types.VirtualIP;
 
@@ -19,7 +18,7 @@ internal static class DockerSwarm
 
     private static readonly Meta Meta = new()
     {
-        Version = new Api.Objects.Version { Index = 400 },
+        Version = new ObjectVersion { Index = 400 },
         CreatedAt = Timestamp.FromDateTimeOffset(Now.AddDays(-1)),
         UpdatedAt = Timestamp.FromDateTimeOffset(Now.AddHours(-1)),
     };
@@ -110,7 +109,7 @@ internal static class DockerSwarm
         {
             Id = "web-id",
             Meta = Meta,
-            SpecVersion = new Api.Objects.Version { Index = 300 },
+            SpecVersion = new ObjectVersion { Index = 300 },
             Spec = new ServiceSpec
             {
                 Annotations = new Annotations { Name = "web" },
@@ -140,7 +139,7 @@ internal static class DockerSwarm
     {
         Id = "agent-id",
         Meta = Meta,
-        SpecVersion = new Api.Objects.Version { Index = 310 },
+        SpecVersion = new ObjectVersion { Index = 310 },
         Spec = new ServiceSpec
         {
             Annotations = new Annotations { Name = "agent" },
@@ -168,7 +167,7 @@ internal static class DockerSwarm
         },
     };
 
-    private static ApiTask CreateTask(string id, Service service, ulong slot, string node, string ingress, string back) => Running(
+    private static ClusterTask CreateTask(string id, Service service, ulong slot, string node, string ingress, string back) => Running(
         id,
         service,
         node,
@@ -176,10 +175,10 @@ internal static class DockerSwarm
         new NetworkAttachment { Network = Ingress, Addresses = { ingress } },
         new NetworkAttachment { Network = Back, Addresses = { back }, Aliases = { "www" } });
 
-    private static ApiTask AgentTask(string id, string node) =>
+    private static ClusterTask AgentTask(string id, string node) =>
         Running(id, AgentService(), node, 0, new NetworkAttachment { Network = Host });
 
-    private static ApiTask Running(string id, Service service, string node, ulong slot, params NetworkAttachment[] networks) => new()
+    private static ClusterTask Running(string id, Service service, string node, ulong slot, params NetworkAttachment[] networks) => new()
     {
         Id = id,
         Meta = Meta,
@@ -190,13 +189,13 @@ internal static class DockerSwarm
         Slot = slot,
         NodeId = node,
         DesiredState = TaskState.Running,
-        Status = new Api.Objects.TaskStatus { State = TaskState.Running, Message = "started", Timestamp = Meta.UpdatedAt },
+        Status = new ClusterTaskStatus { State = TaskState.Running, Message = "started", Timestamp = Meta.UpdatedAt },
         Endpoint = service.Endpoint,
         Networks = { networks },
     };
 
     // A container that a user attached with docker run --network back.
-    private static ApiTask Attachment() => new()
+    private static ClusterTask Attachment() => new()
     {
         Id = "attachment-id",
         Meta = Meta,
@@ -207,7 +206,7 @@ internal static class DockerSwarm
             Networks = { new NetworkAttachmentConfig { Target = "back-id" } },
         },
         DesiredState = TaskState.Running,
-        Status = new Api.Objects.TaskStatus { State = TaskState.Running, Timestamp = Meta.UpdatedAt },
+        Status = new ClusterTaskStatus { State = TaskState.Running, Timestamp = Meta.UpdatedAt },
         Networks = { new NetworkAttachment { Network = Back, Addresses = { "10.0.1.7/24" } } },
     };
 }

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests.Allocation;
 
@@ -34,7 +33,7 @@ public sealed class InterruptedAllocationTests
         int steps = 0;
         while (entries.TryRead(out FeedItem? entry))
         {
-            steps += entry.Changes.Any(static c => c.Subject is Network or Service or ApiTask or Node { Attachments.Count: > 0 }) ? 1 : 0;
+            steps += entry.Changes.Any(static c => c.Subject is Network or Service or ClusterTask or Node { Attachments.Count: > 0 }) ? 1 : 0;
             await using var next = new Leader(entry.View, world.Time.GetUtcNow());
             AssertFinished(entry.View, next.State);
         }
@@ -50,13 +49,13 @@ public sealed class InterruptedAllocationTests
         Assert.All(
             after.All<Service>().Where(static s => s.Spec.Task.Networks.Count > 0), static s => Assert.NotEmpty(s.Endpoint.VirtualIps));
         Assert.All(
-            after.All<ApiTask>().Where(static t => t.DesiredState <= TaskState.Running && t.HoldsResources()),
+            after.All<ClusterTask>().Where(static t => t.DesiredState <= TaskState.Running && t.HoldsResources()),
             t => Assert.True(t.ObservedState() >= TaskState.Assigned || after.Count<Node>() == 0, $"{where}: {t}"));
 
         // What was allocated stays.
         Assert.All(
-            before.All<ApiTask>().Where(static t => t.Networks.Count > 0),
-            t => Assert.Equal(t.Networks.AsEnumerable(), after.Get<ApiTask>(t.Id)?.Networks ?? t.Networks));
+            before.All<ClusterTask>().Where(static t => t.Networks.Count > 0),
+            t => Assert.Equal(t.Networks.AsEnumerable(), after.Get<ClusterTask>(t.Id)?.Networks ?? t.Networks));
         Assert.All(before.All<Network>().Where(static n => n.Ipam is not null), n => Assert.Equal(n.Ipam, after.Get<Network>(n.Id)!.Ipam));
     }
 }

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.ControlApi;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 using ResolutionMode = Swarm.Api.EndpointSpec.Types.ResolutionMode;
 
@@ -75,7 +74,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
     {
         string first = _world.CreateService(TestSpecs.Replicated("first", 1, static s => s.Publish(80, 8080)));
         string second = _world.CreateService(TestSpecs.Replicated("second", 1, static s => s.Publish(80, 8080)));
-        ApiTask waiting = Assert.Single(_world.Tasks(second));
+        ClusterTask waiting = Assert.Single(_world.Tasks(second));
         Assert.Equal(TaskState.New, waiting.ObservedState());
         Assert.Contains("port 8080/tcp is published by service svc-first", waiting.Status.Message, StringComparison.Ordinal);
 
@@ -169,7 +168,7 @@ public sealed class ServiceAllocationTests : IAsyncDisposable
 
         _world.UpdateService(web, static s => s.WithEndpoint(s.Endpoint.WithPorts([s.Endpoint.Ports[0].WithPublishedPort(8080)])));
         _world.Advance(20);
-        ApiTask next = Assert.Single(_world.Running(web));
+        ClusterTask next = Assert.Single(_world.Running(web));
         Assert.NotEqual(task, next.Id);
         Assert.Equal([8080u], next.Endpoint.Ports.Select(static p => p.PublishedPort));
     }

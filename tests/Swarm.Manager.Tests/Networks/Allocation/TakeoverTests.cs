@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests.Allocation;
 
@@ -36,7 +35,7 @@ public sealed class TakeoverTests
                 s.Publish(80);
             });
             tx.Create(new Network { Id = "new-net", Spec = new NetworkSpec { Annotations = new Annotations { Name = "new-net" } } });
-            tx.Create(new Service { Id = "new-id", Spec = spec, SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex } });
+            tx.Create(new Service { Id = "new-id", Spec = spec, SpecVersion = new ObjectVersion { Index = tx.EntryIndex } });
         });
 
         AllocationRules.Check(leader.State, "after the first command");
@@ -45,7 +44,7 @@ public sealed class TakeoverTests
         Service service = leader.State.Get<Service>("new-id")!;
         Assert.Equal(30_001u, service.Endpoint.Ports[0].PublishedPort);
         Assert.Equal(["10.0.0.7/24", "10.0.1.8/24"], service.Endpoint.VirtualIps.Select(static ip => ip.Addr));
-        ApiTask task = Assert.Single(leader.State.TasksByService("new-id"));
+        ClusterTask task = Assert.Single(leader.State.TasksByService("new-id"));
         Assert.Equal(["10.0.0.8/24", "10.0.1.9/24"], task.Networks.SelectMany(static a => a.Addresses));
     }
 
@@ -53,9 +52,9 @@ public sealed class TakeoverTests
     public async Task TwoObjects_WithTheSameAddress_KeepTheOneThatMayRun()
     {
         StoreView state = DockerSwarm.Create();
-        ApiTask running = state.Get<ApiTask>("web-task-1")!;
-        ApiTask pending = running.WithId("copy").WithSlot(3).WithNodeId("")
-            .WithStatus(new Api.Objects.TaskStatus { State = TaskState.Pending, Timestamp = running.Status.Timestamp });
+        ClusterTask running = state.Get<ClusterTask>("web-task-1")!;
+        ClusterTask pending = running.WithId("copy").WithSlot(3).WithNodeId("")
+            .WithStatus(new ClusterTaskStatus { State = TaskState.Pending, Timestamp = running.Status.Timestamp });
         Service service = state.Get<Service>("web-id")!;
         service = service.WithSpec(service.Spec.WithReplicas(3));
         Service copy = service.WithId("zz-copy").WithSpec(TestSpecs.Replicated("copy", 0, static s => s.Join("back-id")))
@@ -64,15 +63,15 @@ public sealed class TakeoverTests
         IStoreObject[] objects =
         [
             .. state.All<Cluster>(), .. state.All<Network>(), .. state.All<Node>(), free, service, copy, state.Get<Service>("agent-id")!,
-            pending, .. state.All<ApiTask>(),
+            pending, .. state.All<ClusterTask>(),
         ];
 
         await using var leader = new Leader(StoreView.FromObjects(DockerSwarm.Index, objects), DockerSwarm.Now);
 
         AllocationRules.Check(leader.State, "end");
-        Assert.Equal(running.Networks.AsEnumerable(), leader.State.Get<ApiTask>("web-task-1")!.Networks);
+        Assert.Equal(running.Networks.AsEnumerable(), leader.State.Get<ClusterTask>("web-task-1")!.Networks);
         Assert.Equal(service.Endpoint, leader.State.Get<Service>("web-id")!.Endpoint);
-        ApiTask moved = leader.State.Get<ApiTask>("copy")!;
+        ClusterTask moved = leader.State.Get<ClusterTask>("copy")!;
         Assert.Equal((TaskState.Assigned, "node-3", ""), (moved.ObservedState(), moved.NodeId, moved.Status.Err));
         Assert.True(leader.Errors > 0);
     }

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests.Allocation;
 
@@ -27,7 +26,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
             s.Task.Networks.Add(new NetworkAttachmentConfig { Target = back, Aliases = { "www" }, DriverAttachmentOpts = { ["a"] = "b" } });
         }));
 
-        ApiTask task = Assert.Single(_world.Tasks(web));
+        ClusterTask task = Assert.Single(_world.Tasks(web));
         Network ingress = NetworkUsers.FindIngress(_world.View)!;
         Assert.Equal(
             [
@@ -159,7 +158,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         string web = _world.CreateService(TestSpecs.Replicated("web", 13, s => s.Join(small)));
         _world.Advance(1);
         Assert.Equal(11, _world.Running(web).Count);
-        ApiTask[] waiting = [.. _world.MustRun(web).Where(static t => t.ObservedState() == TaskState.New)];
+        ClusterTask[] waiting = [.. _world.MustRun(web).Where(static t => t.ObservedState() == TaskState.New)];
         Assert.All(waiting, static t =>
         {
             Assert.StartsWith("waiting for networks: network small has no free address", t.Status.Message, StringComparison.Ordinal);
@@ -208,7 +207,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         for (int i = 0; i < 27; i++)
         {
             _world.Advance(6);
-            ApiTask task = Assert.Single(_world.Running(web));
+            ClusterTask task = Assert.Single(_world.Running(web));
             given.Add(task.AddressesIn(small)[0]);
             if (i % 4 == 3)
             {
@@ -236,7 +235,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
             s.Constrain("node.labels.color==red");
         }));
         _world.Advance(1);
-        ApiTask rejected = _world.Running(web).Single(static t => t.NodeId == "n1");
+        ClusterTask rejected = _world.Running(web).Single(static t => t.NodeId == "n1");
 
         _world.SetLabel("n1", "color", "blue");
         _world.Advance(30);
@@ -260,7 +259,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.TakeDown("n1");
         _world.Advance(30);
         AllocationRules.Check(_world.View, "node lost");
-        Assert.Single(_world.View.All<ApiTask>(), static t => t.NodeId == "n1" && t.HoldsResources());
+        Assert.Single(_world.View.All<ClusterTask>(), static t => t.NodeId == "n1" && t.HoldsResources());
 
         _world.RemoveNode("n1");
         _world.Advance(30);
@@ -275,17 +274,17 @@ public sealed class TaskAllocationTests : IAsyncDisposable
     {
         _world.AddNodes(2);
         string back = _world.CreateNetwork("back", static s => s.Attachable = true);
-        ApiTask Attach(string id, params string[] addresses) => AttachContainer(id, "n2", back, addresses);
+        ClusterTask Attach(string id, params string[] addresses) => AttachContainer(id, "n2", back, addresses);
 
-        ApiTask first = Attach("first", "10.0.1.77");
+        ClusterTask first = Attach("first", "10.0.1.77");
         Assert.Equal((TaskState.Assigned, "n2"), (first.ObservedState(), first.NodeId));
         Assert.Equal(["10.0.1.77/24"], first.AddressesIn(back));
         Assert.Contains("belongs to task first", Attach("second", "10.0.1.77").Status.Message, StringComparison.Ordinal);
         Assert.Contains("is reserved", Attach("third", "10.0.1.1").Status.Message, StringComparison.Ordinal);
         Assert.Contains("is not in network back", Attach("fourth", "10.0.9.1").Status.Message, StringComparison.Ordinal);
-        Assert.Equal("first", Assert.IsType<ApiTask>(NetworkUsers.FindUser(_world.View, back)).Id);
+        Assert.Equal("first", Assert.IsType<ClusterTask>(NetworkUsers.FindUser(_world.View, back)).Id);
 
-        _world.Do(static tx => tx.Remove<ApiTask>("first"));
+        _world.Do(static tx => tx.Remove<ClusterTask>("first"));
 
         Assert.Equal(["10.0.1.77/24"], _world.Get("second").AddressesIn(back));
     }
@@ -297,10 +296,10 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         string back = _world.CreateNetwork("back", static s => s.Attachable = true);
         string web = _world.CreateService(TestSpecs.Replicated("web", 1, s => s.Join(back)));
         _world.Advance(1);
-        ApiTask running = Assert.Single(_world.Running(web));
+        ClusterTask running = Assert.Single(_world.Running(web));
         string address = Assert.Single(running.AddressesIn(back));
 
-        ApiTask waiting = AttachContainer("container", "n1", back, address.Split('/')[0]);
+        ClusterTask waiting = AttachContainer("container", "n1", back, address.Split('/')[0]);
         Assert.Equal(TaskState.New, waiting.ObservedState());
         Assert.Contains($"belongs to task {running.Id}", waiting.Status.Message, StringComparison.Ordinal);
         Assert.Equal([address], _world.Get(running.Id).AddressesIn(back));
@@ -323,7 +322,7 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         }
 
         Assert.Equal(TaskState.New, AttachContainer("c5", "n1", small).ObservedState());
-        _world.Do(static tx => tx.Remove<ApiTask>("c1"));
+        _world.Do(static tx => tx.Remove<ClusterTask>("c1"));
 
         Assert.Equal(TaskState.Assigned, _world.Get("c5").ObservedState());
     }
@@ -354,8 +353,8 @@ public sealed class TaskAllocationTests : IAsyncDisposable
 
         // The tasks of a run keep their spec.
         _world.UpdateService(import, static s => s.WithTask(s.Task.WithNetworks([])));
-        ApiTask task = Assert.Single(_world.Tasks(import));
-        Assert.Equal(task.Id, Assert.IsType<ApiTask>(NetworkUsers.FindUser(_world.View, back)).Id);
+        ClusterTask task = Assert.Single(_world.Tasks(import));
+        Assert.Equal(task.Id, Assert.IsType<ClusterTask>(NetworkUsers.FindUser(_world.View, back)).Id);
 
         _world.Report(task.Id, TaskState.Complete);
         Assert.Null(NetworkUsers.FindUser(_world.View, back));
@@ -380,19 +379,19 @@ public sealed class TaskAllocationTests : IAsyncDisposable
         _world.Stops = static _ => true;
         _world.Advance(5);
 
-        Assert.Empty(_world.View.All<ApiTask>());
+        Assert.Empty(_world.View.All<ClusterTask>());
         Assert.NotNull(_world.GetNetwork(next).Ipam);
         Assert.Empty(_world.View.Get<Node>("n1")!.Attachments);
     }
 
-    private ApiTask AttachContainer(string id, string nodeId, string networkId, params string[] addresses)
+    private ClusterTask AttachContainer(string id, string nodeId, string networkId, params string[] addresses)
     {
-        _world.Do(tx => tx.Create(new ApiTask
+        _world.Do(tx => tx.Create(new ClusterTask
         {
             Id = id,
             NodeId = nodeId,
             DesiredState = TaskState.Running,
-            Status = new Api.Objects.TaskStatus { State = TaskState.New },
+            Status = new ClusterTaskStatus { State = TaskState.New },
             Spec = new TaskSpec
             {
                 Attachment = new NetworkAttachmentSpec { ContainerId = "c-" + id },

@@ -4,7 +4,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 using Swarm.Scheduler;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests;
 
@@ -161,7 +160,7 @@ public sealed class AutomaticMovesTests : IAsyncDisposable
         string.Join(' ', world.Running(Mailer).CountBy(static t => t.NodeId).Select(static n => $"{n.Key}={n.Value}").Order(StringComparer.Ordinal));
 
     private int MovesTo(string nodeId) =>
-        _world.Changes.Count(c => c is { Old: null, New: ApiTask task } && task.NodeId == nodeId && RebalanceLabels.GetReplaced(task).Length > 0);
+        _world.Changes.Count(c => c is { Old: null, New: ClusterTask task } && task.NodeId == nodeId && RebalanceLabels.GetReplaced(task).Length > 0);
 
     private sealed class FailsOnSecondNode : IFilterPlugin
     {

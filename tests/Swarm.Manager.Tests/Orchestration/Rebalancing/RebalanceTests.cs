@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Rebalancing;
 using Swarm.Orchestration.Tests.Support;
-using ApiTask = Swarm.Api.Objects.Task;
 using MountType = Swarm.Api.Mount.Types.Type;
 using State = Swarm.Api.Ext.RebalanceStatus.Types.State;
 
@@ -49,7 +49,7 @@ public sealed class RebalanceTests : IAsyncDisposable
         Start(Plan());
         _world.Advance(30);
 
-        ApiTask starting = Assert.Single(_world.MustRun(id), static t => t.NodeId == "n3");
+        ClusterTask starting = Assert.Single(_world.MustRun(id), static t => t.NodeId == "n3");
         Assert.Equal(6, _world.Running(id).Count);
         Assert.Contains(_world.Running(id), t => t.Slot == starting.Slot);
         Assert.Single(Status.InProgress);
@@ -111,7 +111,7 @@ public sealed class RebalanceTests : IAsyncDisposable
         _world.OnRun = static t => t.NodeId == "n3" ? TaskState.Starting : TaskState.Running;
         Start(Plan());
         _world.Advance(1);
-        ApiTask moved = Assert.Single(_world.MustRun(id), static t => t.NodeId == "n3");
+        ClusterTask moved = Assert.Single(_world.MustRun(id), static t => t.NodeId == "n3");
         string from = Status.InProgress[0].Move.FromNodeId;
         _world.TakeDown(from);
         _world.OnRun = static _ => TaskState.Running;
@@ -217,7 +217,7 @@ public sealed class RebalanceTests : IAsyncDisposable
         },
     }.RunAsync(static (world, where) =>
     {
-        List<ApiTask> running = world.Running("svc-web");
+        List<ClusterTask> running = world.Running("svc-web");
         Assert.True(running.Count == 6 && world.MustRun("svc-web").Count == 6, $"{where}: {running.Count} of 6 tasks run");
         Assert.True(running.Count(static t => t.NodeId == "n3") == 2, $"{where}: the tasks have not moved");
         Assert.True(RebalanceRequests.Read(world.View).State == State.Completed, $"{where}: {RebalanceRequests.Read(world.View)}");

@@ -4,7 +4,6 @@ using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Orchestration.Tests.Support;
@@ -34,7 +33,7 @@ internal sealed class AllocationRules
             rules.CheckAttachments(node.Attachments, "node " + node.Id);
         }
 
-        foreach (ApiTask task in state.All<ApiTask>().Where(static t => t.HoldsResources()))
+        foreach (ClusterTask task in state.All<ClusterTask>().Where(static t => t.HoldsResources()))
         {
             rules.CheckAttachments(task.Networks, "task " + task.Id);
             if (task.ObservedState() >= TaskState.Pending)
@@ -104,7 +103,7 @@ internal sealed class AllocationRules
         }
     }
 
-    private void CheckIsComplete(ApiTask task)
+    private void CheckIsComplete(ClusterTask task)
     {
         string[] missing = [.. task.Spec.Networks.Select(static n => n.Target).Except(task.Networks.Select(static a => a.Network.Id))];
         Assert.True(missing.Length == 0, $"{_where}: task {task.Id} has no networks {string.Join(", ", missing)}");

@@ -88,7 +88,7 @@ internal sealed class CostWorld : IDisposable
         Costs costs = Measure(() => Run(tx => tx.Create(new Service
         {
             Id = id,
-            SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
+            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
             Spec = TestSpecs.Replicated(
                 id, (ulong)replicas, static s => s.Update = new UpdateConfig { Parallelism = 100, Monitor = new Duration() }),
         })));
@@ -104,7 +104,7 @@ internal sealed class CostWorld : IDisposable
             Run(tx =>
             {
                 Service service = tx.Get<Service>(id)!;
-                tx.Update(service.WithSpec(change(service.Spec)).WithSpecVersion(new Api.Objects.Version { Index = tx.EntryIndex }));
+                tx.Update(service.WithSpec(change(service.Spec)).WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex }));
             });
             RunAgents();
         });

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests.Support;
 
@@ -29,13 +28,13 @@ internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreRea
     public IEnumerable<T> ByNamePrefix<T>(string prefix)
         where T : class, IStoreObject => reads.List(inner.ByNamePrefix<T>(prefix));
 
-    public IEnumerable<ApiTask> TasksByService(string serviceId) => reads.List(inner.TasksByService(serviceId));
+    public IEnumerable<ClusterTask> TasksByService(string serviceId) => reads.List(inner.TasksByService(serviceId));
 
-    public IEnumerable<ApiTask> TasksBySlot(string serviceId, ulong slot) => reads.List(inner.TasksBySlot(serviceId, slot));
+    public IEnumerable<ClusterTask> TasksBySlot(string serviceId, ulong slot) => reads.List(inner.TasksBySlot(serviceId, slot));
 
-    public IEnumerable<ApiTask> TasksByNode(string nodeId) => reads.List(inner.TasksByNode(nodeId));
+    public IEnumerable<ClusterTask> TasksByNode(string nodeId) => reads.List(inner.TasksByNode(nodeId));
 
-    public IEnumerable<ApiTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
+    public IEnumerable<ClusterTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
         reads.List(inner.TasksByServiceAndNode(serviceId, nodeId));
 
     public IEnumerable<Node> NodesByRole(NodeRole role) => reads.List(inner.NodesByRole(role));

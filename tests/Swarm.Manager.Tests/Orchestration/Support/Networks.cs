@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 using PublishMode = Swarm.Api.PortConfig.Types.PublishMode;
 
 namespace Swarm.Orchestration.Tests.Support;
@@ -45,7 +44,7 @@ internal static class Networks
     public static Network GetNetwork(this World world, string id) => world.View.Get<Network>(id)!;
 
     /// <summary>Gets the addresses of a task in a network, for example <c>10.0.1.5/24</c>.</summary>
-    public static IReadOnlyList<string> AddressesIn(this ApiTask task, string networkId) =>
+    public static IReadOnlyList<string> AddressesIn(this ClusterTask task, string networkId) =>
         task.Networks.SingleOrDefault(a => a.Network.Id == networkId)?.Addresses ?? [];
 
     /// <summary>Gets the addresses of a node in a network.</summary>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Orchestration.Tests.Support;
 
@@ -46,14 +46,14 @@ internal sealed class SimulatedAgents : IDisposable
     {
         foreach ((string id, TaskState state) in reports)
         {
-            if (tx.Get<ApiTask>(id) is { } task && task.ObservedState() < state)
+            if (tx.Get<ClusterTask>(id) is { } task && task.ObservedState() < state)
             {
-                tx.Update(task.WithStatus(new Api.Objects.TaskStatus { State = state, Timestamp = tx.Now, AppliedAt = tx.Now }));
+                tx.Update(task.WithStatus(new ClusterTaskStatus { State = state, Timestamp = tx.Now, AppliedAt = tx.Now }));
             }
         }
     }
 
-    private static TaskState? NextState(ApiTask task)
+    private static TaskState? NextState(ClusterTask task)
     {
         if (task.NodeId.Length == 0 || task.ObservedState() is < TaskState.Assigned or > TaskState.Running)
         {
@@ -72,7 +72,7 @@ internal sealed class SimulatedAgents : IDisposable
             foreach (StoreChange change in item.Changes)
             {
                 // A later change of the same task replaces the earlier report.
-                if (change.New is ApiTask task && NextState(task) is { } state)
+                if (change.New is ClusterTask task && NextState(task) is { } state)
                 {
                     reports[task.Id] = state;
                 }

@@ -5,7 +5,6 @@ using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
 using Swarm.Store.Testing;
-using ApiTask = Swarm.Api.Objects.Task;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
@@ -88,13 +87,13 @@ internal sealed class World : IAsyncDisposable
     /// The state that a task reaches when it must run: RUNNING, an end state, or any lower state in which it stays. The tasks of jobs run
     /// until the test reports their end.
     /// </summary>
-    public Func<ApiTask, TaskState> OnRun { get; set; } = static _ => TaskState.Running;
+    public Func<ClusterTask, TaskState> OnRun { get; set; } = static _ => TaskState.Running;
 
     /// <summary>The state that a task reaches before it may start: READY, or an end state if its preparation fails.</summary>
-    public Func<ApiTask, TaskState> OnPrepare { get; set; } = static _ => TaskState.Ready;
+    public Func<ClusterTask, TaskState> OnPrepare { get; set; } = static _ => TaskState.Ready;
 
     /// <summary>Whether a task stops on request.</summary>
-    public Func<ApiTask, bool> Stops { get; set; } = static _ => true;
+    public Func<ClusterTask, bool> Stops { get; set; } = static _ => true;
 
     /// <summary>How many tasks the agents report in one command.</summary>
     public int ReportsPerCommand { get; init; } = 8;
@@ -210,9 +209,9 @@ internal sealed class World : IAsyncDisposable
             return; // An earlier attempt with an unknown outcome was applied.
         }
 
-        foreach (ApiTask task in tx.TasksByNode(id).ToList())
+        foreach (ClusterTask task in tx.TasksByNode(id).ToList())
         {
-            tx.Update(task.WithStatus(new Api.Objects.TaskStatus { State = TaskState.Orphaned, Timestamp = tx.Now, Message = "node removed" }));
+            tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Orphaned, Timestamp = tx.Now, Message = "node removed" }));
         }
 
         tx.Remove<Node>(id);
@@ -226,9 +225,9 @@ internal sealed class World : IAsyncDisposable
         {
             Id = id,
             Spec = spec,
-            SpecVersion = new Api.Objects.Version { Index = tx.EntryIndex },
+            SpecVersion = new ObjectVersion { Index = tx.EntryIndex },
             JobStatus = !JobRuns.IsJob(spec) ? null
-                : new JobStatus { JobIteration = new Api.Objects.Version(), LastExecution = isScheduled ? null : tx.Now },
+                : new JobStatus { JobIteration = new ObjectVersion(), LastExecution = isScheduled ? null : tx.Now },
         }));
         return id;
     }
@@ -243,7 +242,7 @@ internal sealed class World : IAsyncDisposable
             .WithPreviousSpec(service.Spec)
             .WithPreviousSpecVersion(service.SpecVersion)
             .WithSpec(change(service.Spec))
-            .WithSpecVersion(new Api.Objects.Version { Index = tx.EntryIndex })
+            .WithSpecVersion(new ObjectVersion { Index = tx.EntryIndex })
             .WithUpdateStatus(null));
     });
 
@@ -258,8 +257,8 @@ internal sealed class World : IAsyncDisposable
     {
         for (int round = 0; round < 200; round++)
         {
-            List<(ApiTask Task, TaskState State)> reports = [];
-            foreach (ApiTask task in View.All<ApiTask>())
+            List<(ClusterTask Task, TaskState State)> reports = [];
+            foreach (ClusterTask task in View.All<ClusterTask>())
             {
                 if (task.NodeId.Length > 0 && !_deaf.Contains(task.NodeId) && NextState(task) is { } state)
                 {
@@ -272,11 +271,11 @@ internal sealed class World : IAsyncDisposable
                 return;
             }
 
-            foreach ((ApiTask Task, TaskState State)[] batch in reports.Chunk(ReportsPerCommand))
+            foreach ((ClusterTask Task, TaskState State)[] batch in reports.Chunk(ReportsPerCommand))
             {
                 Do(tx =>
                 {
-                    foreach ((ApiTask task, TaskState state) in batch)
+                    foreach ((ClusterTask task, TaskState state) in batch)
                     {
                         Report(tx, task.Id, state, "");
                     }
@@ -304,20 +303,20 @@ internal sealed class World : IAsyncDisposable
 
     public Service Service(string id) => View.Get<Service>(id)!;
 
-    public List<ApiTask> Tasks(string serviceId) => [.. View.TasksByService(serviceId).OrderBy(static t => t.Slot)
+    public List<ClusterTask> Tasks(string serviceId) => [.. View.TasksByService(serviceId).OrderBy(static t => t.Slot)
         .ThenBy(static t => t.NodeId, StringComparer.Ordinal).ThenBy(static t => t.Meta.CreatedAt.ToDateTimeOffset())];
 
     /// <summary>The tasks that must run, or must get ready.</summary>
-    public List<ApiTask> MustRun(string serviceId) => Tasks(serviceId).FindAll(static t => t.DesiredState <= TaskState.Running);
+    public List<ClusterTask> MustRun(string serviceId) => Tasks(serviceId).FindAll(static t => t.DesiredState <= TaskState.Running);
 
-    public ApiTask MustRunIn(string serviceId, ulong slot) => Assert.Single(MustRun(serviceId), t => t.Slot == slot);
+    public ClusterTask MustRunIn(string serviceId, ulong slot) => Assert.Single(MustRun(serviceId), t => t.Slot == slot);
 
-    public List<ApiTask> Running(string serviceId) =>
+    public List<ClusterTask> Running(string serviceId) =>
         MustRun(serviceId).FindAll(static t => t.ObservedState() == TaskState.Running && t.DesiredState == TaskState.Running);
 
-    public ApiTask Get(string taskId) => View.Get<ApiTask>(taskId)!;
+    public ClusterTask Get(string taskId) => View.Get<ClusterTask>(taskId)!;
 
-    private TaskState? NextState(ApiTask task)
+    private TaskState? NextState(ClusterTask task)
     {
         TaskState state = task.ObservedState();
         if (state < TaskState.Assigned || state.IsTerminal())
@@ -343,12 +342,12 @@ internal sealed class World : IAsyncDisposable
 
     private static void Report(IStoreTransaction tx, string taskId, TaskState state, string error)
     {
-        if (tx.Get<ApiTask>(taskId) is not { } task || task.ObservedState() >= state)
+        if (tx.Get<ClusterTask>(taskId) is not { } task || task.ObservedState() >= state)
         {
             return;
         }
 
-        tx.Update(task.WithStatus(new Api.Objects.TaskStatus
+        tx.Update(task.WithStatus(new ClusterTaskStatus
         {
             State = state, Timestamp = tx.Now, AppliedAt = tx.Now, AppliedBy = task.NodeId, Err = error, Message = "reported",
         }));

@@ -3,10 +3,10 @@
 #pragma warning disable CA1416 // File modes. These tests run on Linux.
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Runtime.Docker.Containers;
 using Swarm.Runtime.Docker.Secrets;
 using Swarm.Runtime.Docker.Tests.Containers;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Docker.Tests.Secrets;
 
@@ -58,7 +58,7 @@ public class SecretsTests
     public void Plan_TemplatedConfig_SeesTheTaskAndKeepsOtherBytes()
     {
         byte[] data = [0xff, .. """{{.Task.Slot}} {{env "A"}} {{.Service.Labels.tier}}"""u8, 0xfe];
-        ApiTask task = WithFiles("key", "conf");
+        ClusterTask task = WithFiles("key", "conf");
         task.Spec.Container.Env.Add("A=é");
         task.ServiceAnnotations.Labels["tier"] = "Ω";
         ContainerPlan plan = Tasks.Plan(
@@ -159,7 +159,7 @@ public class SecretsTests
         }
     }
 
-    private static ApiTask WithFiles(string secret, string config) => Tasks.Of(s =>
+    private static ClusterTask WithFiles(string secret, string config) => Tasks.Of(s =>
     {
         s.Secrets.Add(new SecretReference
         {

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Testing.Tests;
 
@@ -17,7 +16,7 @@ internal sealed class ModelController(ModelExecutor executor, ModelItem item, IT
 
     private bool Started => item.Starts > 0 && !(executor.Has(Fault.LosesTasksAfterCrash) && Crashed);
 
-    public Task UpdateAsync(ApiTask task, CancellationToken cancellationToken = default) => EnterAsync();
+    public Task UpdateAsync(ClusterTask task, CancellationToken cancellationToken = default) => EnterAsync();
 
     public async Task PrepareAsync(CancellationToken cancellationToken = default)
     {

@@ -2,7 +2,6 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using ApiTask = Swarm.Api.Objects.Task;
 
 namespace Swarm.Runtime.Testing.Tests;
 
@@ -33,9 +32,9 @@ internal sealed class ModelExecutor(SortedDictionary<string, ModelItem> world, F
 
     public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default) => Task.CompletedTask;
 
-    public bool CanRun(ApiTask task) => Has(Fault.AcceptsOtherRuntimes) || RuntimePlugins.NameOf(task) == RuntimeName;
+    public bool CanRun(ClusterTask task) => Has(Fault.AcceptsOtherRuntimes) || RuntimePlugins.NameOf(task) == RuntimeName;
 
-    public ITaskController CreateController(ApiTask task, ITaskDependencies dependencies)
+    public ITaskController CreateController(ClusterTask task, ITaskDependencies dependencies)
     {
         if (!CanRun(task))
         {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
-using ApiTask = Swarm.Api.Objects.Task;
+using Swarm.Api.Objects;
 
 namespace Swarm.Runtime.Testing.Tests;
 
@@ -36,7 +36,7 @@ internal sealed class ModelTarget(Fault fault, ConformanceFeatures features = Co
         return new TaskSpec { Generic = new GenericRuntimeSpec { Kind = "model" } };
     }
 
-    public ValueTask<WorkObservation> ObserveAsync(ApiTask task, CancellationToken cancellationToken)
+    public ValueTask<WorkObservation> ObserveAsync(ClusterTask task, CancellationToken cancellationToken)
     {
         ModelItem item = _world[task.Id];
         return new(new WorkObservation(item.Running, item.Starts, item.Prepared && !item.Removed));

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Http;
+
+namespace Swarm.ServiceDiscovery.Providers;
+
+/// <summary>Sends a request of <see cref="HttpClient"/> to the next task of a service, if a task refuses the connection.</summary>
+/// <remarks>The managers need one or two seconds to notice a killed task. The request has not been sent, so this is safe for all methods.</remarks>
+internal sealed class RefusedConnectionFilter(IServiceProvider services) : IHttpMessageHandlerBuilderFilter
+{
+    // Service discovery selects the endpoints in turn, but other requests take turns, too. So a request can get the same endpoint again.
+    private const int MaxAttempts = 16;
+
+    public Action<HttpMessageHandlerBuilder> Configure(Action<HttpMessageHandlerBuilder> next) => builder =>
+    {
+        next(builder);
+
+        // The handler of service discovery must come later, so that it selects an endpoint for each attempt.
+        builder.AdditionalHandlers.Insert(0, new Handler(services));
+    };
+
+    private sealed class Handler(IServiceProvider services) : DelegatingHandler
+    {
+        protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            HttpMethod method = request.Method;
+            for (int attempt = 1; ; attempt++)
+            {
+                try
+                {
+                    return await base.SendAsync(request, cancellationToken);
+                }
+                catch (HttpRequestException e) when (IsRefusal(e) && attempt < MaxAttempts && request.Method == method)
+                {
+                    // Another method means that a task has handled the request, and has redirected it.
+                    if (!await HasSeveralEndpointsAsync(request.RequestUri?.Host ?? "", cancellationToken))
+                    {
+                        throw;
+                    }
+                }
+            }
+        }
+
+        private static bool IsRefusal(HttpRequestException e) =>
+            e is { HttpRequestError: HttpRequestError.ConnectionError, InnerException: SocketException { SocketErrorCode: SocketError.ConnectionRefused } };
+
+        // The host is NAME or _PORT.NAME.
+        private async Task<bool> HasSeveralEndpointsAsync(string host, CancellationToken cancellationToken)
+        {
+            EndpointQuery query = host.Split('.') is [['_', .. string port], string name] ? new(name, port) : new(host);
+            return SwarmEndpointProviderFactory.CanBeService(query.Service)
+                && (await services.GetRequiredService<ISwarmEndpoints>().FindAsync(query, cancellationToken)).Endpoints.Count > 1;
+        }
+    }
+}
