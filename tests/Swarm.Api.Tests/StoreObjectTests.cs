@@ -14,7 +14,7 @@ public sealed class StoreObjectTests
     [MemberData(nameof(Kinds))]
     public void StoreObject_OfEachKind_TellsWhatItIs(ObjectKind kind)
     {
-        MessageDescriptor type = Contracts.Messages.Single(m => m.FullName == "docker.swarmkit.v1." + kind);
+        MessageDescriptor type = FindMessage(kind);
         var stored = (IStoreObject)Samples.Make(type, 1);
         byte[] before = stored.ToByteArray();
         var meta = new Meta { Version = new ObjectVersion { Index = 5 } };
@@ -32,7 +32,7 @@ public sealed class StoreObjectTests
     [MemberData(nameof(Kinds))]
     public void Name_WhereNothingIsSet_IsEmpty(ObjectKind kind)
     {
-        MessageDescriptor type = Contracts.Messages.Single(m => m.FullName == "docker.swarmkit.v1." + kind);
+        MessageDescriptor type = FindMessage(kind);
 
         Assert.Equal("", ((IStoreObject)type.Parser.ParseFrom(ByteString.Empty)).Name);
     }
@@ -45,4 +45,7 @@ public sealed class StoreObjectTests
 
         Assert.Equal(carried.OrderBy(t => t.Name), stored.OrderBy(t => t.Name));
     }
+
+    private static MessageDescriptor FindMessage(ObjectKind kind) =>
+        kind == ObjectKind.Task ? ClusterTask.Descriptor : Contracts.Messages.Single(m => m.FullName == "docker.swarmkit.v1." + kind);
 }

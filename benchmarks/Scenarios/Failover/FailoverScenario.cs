@@ -12,8 +12,7 @@ namespace Failover;
 /// <summary>Measures what <c>kill -9</c> interrupts in three processes of the sample EmbeddedHost, while each of them calls a service by its name.</summary>
 /// <remarks>
 /// Arguments: the path of the sample, and then one of these. <c>once</c> kills each process once. <c>stay</c> does the same, and then waits for a
-/// signal. A number N kills the process with the leader-only work, until it was the leader N times and a follower N times. SWARM_BENCH_DIR selects
-/// the disk.
+/// signal. A number N kills the leader N times, and a follower N times. SWARM_BENCH_DIR selects the disk.
 /// </remarks>
 internal sealed class FailoverScenario(string program, string directory, CancellationToken stop)
 {
@@ -79,7 +78,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private static string Summarize(IEnumerable<Round> rounds, Func<Round, double> value)
     {
         double[] sorted = [.. rounds.Select(value).Order()];
-        return string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
+        return sorted.Length == 0 ? "-" : string.Create(CultureInfo.InvariantCulture, $"{sorted[sorted.Length / 2]:0.00} ({sorted[^1]:0.00})");
     }
 
     // A killed process needs its ports again. The kernel selects higher ports for outgoing connections, so these cannot take them.
@@ -92,7 +91,7 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private async Task ShowAsync(bool stays)
     {
         Console.WriteLine($"Three programs with the same options create a cluster. They run {Copies} copies of a service, and leader-only work.");
-        Console.WriteLine("Each program calls the service by its name 50 times a second. Each program is killed once, when it has copies.");
+        Console.WriteLine("Each program calls the service by its name 50 times a second. Each program is killed once, when it has some of the copies.");
         for (int host = 0; host < Hosts; host++)
         {
             await RunRoundAsync(() => host);
@@ -113,22 +112,24 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
     private async Task MeasureAsync(int kills)
     {
         var all = new List<Round>();
-        while (Math.Min(all.Count(r => r.Role == "leader"), all.Count(r => r.Role == "follower")) < kills)
+        for (int round = 0; round < 2 * kills; round++)
         {
-            all.Add(await RunRoundAsync(() => _holder));
+            string role = round % 2 == 0 ? "leader" : "follower";
+            all.Add(await RunRoundAsync(() => Enumerable.Range(0, Hosts).Where(h => _roles[h] == role).DefaultIfEmpty(-1).MaxBy(CountCopies)));
         }
 
         foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
         {
             Console.WriteLine($"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
-                + $"leader-only work {Summarize(rounds, r => r.LeaderOnly)}, last failed call {Summarize(rounds, r => r.LastFailure)}");
+                + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, last failed call {Summarize(rounds, r => r.LastFailure)}");
         }
     }
 
     private async Task<Round> RunRoundAsync(Func<int> select)
     {
-        await WaitForQuietAsync(() => _copies.ContainsValue(select()));
+        await WaitForQuietAsync(() => CountCopies(select()) is > 0 and < Copies);
         int killed = select();
+        int lost = CountCopies(killed);
         (string role, bool wasHolder, TimeSpan start) = (_roles[killed], _holder == killed, _clock.Elapsed);
         (_failures, _lastFailure) = (0, start);
         await KillAsync(killed);
@@ -140,12 +141,14 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         var round = new Round(role, copies.TotalSeconds, leaderOnly.TotalSeconds, (_lastFailure - start).TotalSeconds);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"kill -9 of host-{killed + 1} ({role}): copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
+            $"kill -9 of host-{killed + 1} ({role}): {lost} copies ran again after {round.Copies:0.00} s; leader-only work was interrupted for "
             + $"{round.LeaderOnly:0.00} s; {_failures} calls failed, the last after {round.LastFailure:0.00} s"));
         _roles[killed] = "";
         Start(killed);
         return round;
     }
+
+    private int CountCopies(int host) => _copies.Values.Count(h => h == host);
 
     private Task WaitForQuietAsync(Func<bool> condition) => ReadUntilAsync(
         "three managers run all work",

@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
+using Swarm.Store.Tables;
 
 namespace Swarm.Manager.ControlApi;
 
@@ -9,7 +10,7 @@ namespace Swarm.Manager.ControlApi;
 internal static class RequestedObjects
 {
     /// <summary>Gets the name of a kind in errors, for example "service".</summary>
-    public static string KindOf<T>() => Kind<T>.Name;
+    public static string KindOf<T>() => ObjectKinds.Noun(ObjectKinds.Of<T>());
 
     public static void RequireId<T>(string id) => ControlRules.ObjectId.Require(id.Length > 0, KindOf<T>());
 
@@ -37,9 +38,4 @@ internal static class RequestedObjects
     public static Network ReadNetwork(IStoreReader state, string id, string name) => id.Length > 0
         ? Read<Network>(state, id)
         : state.GetByName<Network>(name) ?? throw ControlRules.ObjectExists.Rejection(KindOf<Network>(), name);
-
-    private static class Kind<T>
-    {
-        public static readonly string Name = typeof(T) == typeof(ClusterTask) ? "task" : typeof(T) == typeof(ClusterTask) ? "task" : typeof(T).Name.ToLowerInvariant();
-    }
 }

@@ -65,7 +65,8 @@ internal sealed class TaskReaper : IController
     {
         while (_deletable.TryPeek(out string? id))
         {
-            if (context.Head.Get<ClusterTask>(id) is { } task && CanDelete(task, context.Head) && !context.TryUpdateOrSkip(task, tx => tx.Remove<ClusterTask>(id)))
+            if (context.Head.Get<ClusterTask>(id) is { } task && CanDelete(task, context.Head)
+                && !context.TryUpdateOrSkip(task, tx => tx.Remove<ClusterTask>(id)))
             {
                 return true;
             }
