@@ -51,6 +51,20 @@ public sealed class TaskPlacerTests
     }
 
     [Fact]
+    public void Place_TasksEndedByARestartOfTheirProgram_DoesNotAvoidTheNode()
+    {
+        NodeSet nodes = Make.Nodes(Make.Node("a"), Make.Node("b"));
+        for (int i = 0; i < 5; i++)
+        {
+            ClusterTask ended = Failed("a", "f" + i);
+            ended.Status.Err = "the work does not run, because the program of its node has restarted";
+            nodes.AddOrUpdateTask(ended, Make.Now);
+        }
+
+        Assert.Equal(["a", "b"], Placed(nodes, 2));
+    }
+
+    [Fact]
     public void Place_FailureOfARemovedTask_IsRemembered()
     {
         NodeSet nodes = Make.Nodes(Make.Node("a"), Make.Node("b"));

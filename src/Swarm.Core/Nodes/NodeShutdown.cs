@@ -23,6 +23,9 @@ internal static class NodeShutdown
     /// <summary>The status message of a node whose connection closed, and that did not connect again at once.</summary>
     public const string EndedMessage = "the program of the node seems to have ended";
 
+    /// <summary>The error of a task that ran inside an earlier process of its node.</summary>
+    public const string EndedTaskError = "the work does not run, because the program of its node has restarted";
+
     /// <summary>Gets whether the program of a node seems to have ended without an announcement.</summary>
     /// <returns>True until the node connects again, or until it is DOWN.</returns>
     public static bool HasEnded(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: EndedMessage };

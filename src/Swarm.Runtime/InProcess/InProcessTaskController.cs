@@ -2,6 +2,7 @@
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
+using Swarm.Core;
 
 namespace Swarm.Runtime;
 
@@ -62,7 +63,7 @@ internal sealed class InProcessTaskController(
         ThrowIfClosed();
         if (!run.Started)
         {
-            throw new TaskControllerException($"task {_task.Id} was never started");
+            throw new TaskControllerException(NodeShutdown.EndedTaskError);
         }
 
         await run.WaitEndAsync(null, cancellationToken);

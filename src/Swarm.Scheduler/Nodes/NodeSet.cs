@@ -226,8 +226,10 @@ public sealed class NodeSet
 
     private void AddFailure(ClusterTask task, DateTimeOffset now)
     {
+        // One restart of a program ends all tasks inside it. If the node were avoided now, all work could gather on one other node.
         if (!TryGetNode(task.NodeId, out NodeInfo? node)
             || task.ObservedState() is not (TaskState.Failed or TaskState.Rejected)
+            || task.Status.Err == NodeShutdown.EndedTaskError
             || TaskDemands.VersionOf(task) is not { } version)
         {
             return;
