@@ -54,6 +54,7 @@ public static class SwarmServiceCollectionExtensions
             services.TryAddSingleton(s => s.GetRequiredService<SwarmNode>().Client);
             services.AddSingleton<ServiceDeclarer>();
             services.AddHostedService<SwarmNodeHostedService>();
+            StoppableWebServer.AddTo(services);
         }
 
         if (configure is not null)

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using Swarm.Core;
 using Swarm.Runtime;
 
@@ -79,11 +80,20 @@ public sealed class WebApplicationTests : IDisposable
         await app.StopAsync();
     }
 
-    private (WebApplication App, string Url) Build(string name)
+    [Fact]
+    public async Task Run_StopWhileANodeStartsAlone_IsNoError()
+    {
+        WebApplication? app = null;
+        app = Build("one", new StoppingLog(() => app!.Lifetime.StopApplication())).App;
+
+        await app.RunAsync().WaitAsync(TestLimits.Hang);
+    }
+
+    private (WebApplication App, string Url) Build(string name, ILoggerProvider? log = null)
     {
         string url = $"http://{AddSwarmNodeTests.FreeAddress()}";
         WebApplicationBuilder builder = WebApplication.CreateBuilder();
-        builder.Logging.ClearProviders();
+        builder.Logging.ClearProviders().AddProvider(log ?? NullLoggerProvider.Instance);
         builder.WebHost.UseUrls(url);
         builder.Services.AddHealthChecks().AddSwarmNode();
         builder.Services
@@ -116,6 +126,24 @@ public sealed class WebApplicationTests : IDisposable
         {
             // The web server does not listen yet.
             return e.Message;
+        }
+    }
+
+    /// <summary>Stops the host when the node logs its first line. The start of the node is then in progress.</summary>
+    private sealed class StoppingLog(Action stop) : ILoggerProvider, ILogger
+    {
+        public ILogger CreateLogger(string categoryName) => categoryName == typeof(SwarmNode).FullName ? this : NullLogger.Instance;
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            stop();
+
+        public void Dispose()
+        {
         }
     }
 
