@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
 using Google.Protobuf;
 using Microsoft.Extensions.Logging;
 using Swarm.Agent;
@@ -198,6 +199,14 @@ internal sealed class AgentRunner(
         if (context.Options.Managers is not null && context.Dependencies.ManagerState is not null)
         {
             options.EngineLabels[ManagerSite.Label] = NodeAddresses.GetOfferedAddress(context.Options.Advertise, context.Options.Listen);
+        }
+
+        // With peers, the entry of the node is in Advertise or in Listen.
+        options.EngineLabels.Remove(AdvertisedAddress.Label);
+        string configured = context.Options.Advertise.Length > 0 || context.Peers is null ? context.Options.Advertise : context.Options.Listen;
+        if (IPEndPoint.TryParse(configured, out IPEndPoint? advertised) && !NodeAddresses.IsWildcard(advertised.Address))
+        {
+            options.EngineLabels[AdvertisedAddress.Label] = advertised.Address.ToString();
         }
 
         options.Hostname = context.Options.NodeName;

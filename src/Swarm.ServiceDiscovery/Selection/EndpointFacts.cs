@@ -39,7 +39,7 @@ internal static class EndpointFacts
         && IsUp(before) == IsUp(after)
         && before.HasEnded() == after.HasEnded()
         && HasOverlays(before) == HasOverlays(after)
-        && before.Status?.Addr == after.Status?.Addr;
+        && AdvertisedAddress.Get(before) == AdvertisedAddress.Get(after);
 
     /// <summary>Gets whether the tasks of a node can respond. After a change of leader, a node can be UNKNOWN for a time.</summary>
     /// <returns>False if the node is DOWN.</returns>

@@ -119,5 +119,5 @@ internal sealed class EndpointSelector(
         .FirstOrDefault(static a => a is not null);
 
     private static string GetHost(Node node, PublishOptions options) =>
-        options.HostAddress?.ToString() ?? node.Status?.Addr ?? "";
+        options.HostAddress?.ToString() ?? AdvertisedAddress.Get(node);
 }

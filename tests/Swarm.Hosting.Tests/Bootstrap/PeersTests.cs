@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Rpc;
 using Swarm.Rpc.Server;
@@ -76,6 +77,19 @@ public sealed class PeersTests : IAsyncDisposable
         _dns = [.. _dns, IPAddress.Parse("10.0.0.3")];
 
         await OneClusterAsync(first, second, Start(3, ["app"]));
+    }
+
+    [Fact]
+    public async Task Worker_ConnectsFromAnotherAddress_AdvertisesItsEntry()
+    {
+        SwarmNode first = Start(1, Peers(2)), worker = Start(2, Peers(2));
+        await OneClusterAsync(first, worker);
+        Node Stored() => first.Manager!.Writer.Committed.Get<Node>(worker.NodeId)!;
+
+        await _kit.AdvanceUntilAsync(Eventually.TrueAsync(() => Stored().Description is not null));
+
+        Assert.NotEqual("10.0.0.2", Stored().Status.Addr);
+        Assert.Equal("10.0.0.2", AdvertisedAddress.Get(Stored()));
     }
 
     [Fact]

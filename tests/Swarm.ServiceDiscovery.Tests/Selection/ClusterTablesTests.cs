@@ -35,6 +35,26 @@ public sealed class ClusterTablesTests
         Assert.Empty(Find("unknown"));
     }
 
+    [Theory]
+    [InlineData("192.0.2.1", "198.51.100.1", "198.51.100.1")]
+    [InlineData("127.0.0.1", "127.78.2.1", "127.78.2.1")]
+    [InlineData("192.0.2.1", "127.0.0.1", "192.0.2.1")]
+    [InlineData("192.0.2.1", "example.org", "192.0.2.1")]
+    public void Find_NodeAdvertisesAnAddress_UsesItIfOthersCanReachIt(string source, string advertised, string expected)
+    {
+        _tables.Put(Make.Node("n1", source));
+        _tables.Put(Make.Service("s1", "web"));
+        _tables.Put(Make.Task("t1", "s1", "n1", reported: [Make.Port(8001, 8001)]));
+        _tables.TakeChanges();
+        Node node = Make.Node("n1", source);
+        node.Description.Engine.Labels[AdvertisedAddress.Label] = advertised;
+
+        _tables.Put(node);
+
+        Assert.Equal([$"t1 {expected}:8001"], Find("web"));
+        Assert.Equal(expected != source, _tables.TakeChanges().IsAll);
+    }
+
     [Fact]
     public void Find_TasksThatWillStop_AreUsedOnlyWithoutOthers()
     {
