@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
+using Swarm.Client;
 using Swarm.Runtime;
 
 namespace Swarm.Hosting.Tests;
@@ -46,6 +47,47 @@ public sealed class PeerHostsTests : IDisposable
         await Task.WhenAll(returned.StopAsync(cancel), second.StopAsync(cancel), third.StopAsync(cancel));
     }
 
+    // ManagerKeeperCoreTests shows with virtual time that the drained node is not promoted later either.
+    [Fact]
+    public async Task Machine_IsRemoved_TheOthersContinueWithTheOldAndTheNewList()
+    {
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        using (IHost leaving = Build(0, "first"), second = Build(1, "second"), third = Build(2, "third"))
+        {
+            await Task.WhenAll(leaving.StartAsync(cancel), second.StartAsync(cancel), third.StartAsync(cancel)).WaitAsync(TestLimits.Hang, cancel);
+            SwarmNode[] nodes = [NodeOf(leaving), NodeOf(second), NodeOf(third)];
+            await WaitAsync("three managers vote", () => AreVoters(nodes));
+            NodeOperations operations = nodes[1].Client.Nodes;
+
+            await operations.UpdateAsync(nodes[0].NodeId, static spec => spec.Availability = NodeSpec.Types.Availability.Drain, cancel);
+            await operations.UpdateAsync(nodes[0].NodeId, static spec => spec.DesiredRole = NodeRole.Worker, cancel);
+            await WaitAsync("the node is a worker", () => nodes[0].Role == NodeRole.Worker && AreVoters(nodes[1..]));
+            await operations.RemoveAsync(nodes[0].NodeId, force: true, cancel);
+            await leaving.StopAsync(cancel);
+
+            await ContinuesAsync(nodes[1..], "removed");
+            await Task.WhenAll(second.StopAsync(cancel), third.StopAsync(cancel));
+        }
+
+        // A deployment gives the new list to one node after the other.
+        foreach (string[] list in new[] { _peers, _peers[1..] })
+        {
+            using IHost second = Build(1, "second", _peers[1..]), third = Build(2, "third", list);
+            await Task.WhenAll(second.StartAsync(cancel), third.StartAsync(cancel)).WaitAsync(TestLimits.Hang, cancel);
+            await ContinuesAsync([NodeOf(second), NodeOf(third)], $"peers-{list.Length}");
+            await Task.WhenAll(second.StopAsync(cancel), third.StopAsync(cancel));
+        }
+
+        async Task ContinuesAsync(SwarmNode[] nodes, string step)
+        {
+            await WaitAsync("two managers are ready", () => nodes.All(static n => n.Status.IsReady) && AreVoters(nodes));
+            await nodes[0].Client.Nodes.UpdateAsync(nodes[1].NodeId, spec => (spec.Annotations ??= new()).Labels["step"] = step, cancel);
+            Assert.Equal(
+                nodes.Select(static n => n.NodeId).Order(StringComparer.Ordinal),
+                (await nodes[1].Client.Nodes.ListAsync(cancellationToken: cancel)).Select(static n => n.Id).Order(StringComparer.Ordinal));
+        }
+    }
+
     private static bool AreVoters(SwarmNode[] nodes) => nodes.All(node => node.Manager?.ManagerStatuses.Members is { } members
         && members.Where(static m => !m.IsLearner).Select(static m => m.NodeId).ToHashSet().SetEquals(nodes.Select(static n => n.NodeId)));
 
@@ -53,13 +95,13 @@ public sealed class PeerHostsTests : IDisposable
 
     private Task WaitAsync(string what, Func<bool> holds) => Eventually.TrueAsync(holds, () => string.Join('\n', _log.Lines.TakeLast(60)), what);
 
-    private IHost Build(int peer, string directory)
+    private IHost Build(int peer, string directory, string[]? peers = null)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders().AddProvider(_log);
         builder.Services
             .AddSwarmNode(node => (node.Peers, node.Secret, node.Listen, node.StateDirectory) =
-                (_peers, PeersTests.Secret, _peers[peer], _temporary.At(directory)))
+                (peers ?? _peers, PeersTests.Secret, _peers[peer], _temporary.At(directory)))
             .UseInProcessExecutor(static _ => { });
         return builder.Build();
     }
