@@ -1,9 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
+using Swarm.Hosting;
 using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
@@ -67,6 +71,20 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
         Assert.All(slot.Obstacles, static o => Assert.Equal("does not meet node.labels.disk == ssd", o.Text));
         Assert.True(Assert.Single(details.History).IsCurrent);
         Assert.Equal(slot.Summary, (await App.GetAsync($"api/tasks/{slot.Task}")).GetText("summary"));
+    }
+
+    [Fact]
+    public async Task Job_OfAHostProgram_ShowsItsLastRuns()
+    {
+        await using TestCluster own = await TestCluster.StartAsync(
+            new TestClusterOptions { Managers = 1, Workers = 0, ConfigureNode = static node => node.AddJob<Import>("import", retries: 0) });
+        await using DashboardApp app = await DashboardApp.StartAsync(own.Client);
+        await own.Client.Jobs.RunAsync("import", "march").WaitAsync(TestLimits.Hang);
+        await Assert.ThrowsAsync<SwarmException>(() => own.Client.Jobs.RunAsync("import").WaitAsync(TestLimits.Hang));
+
+        ApiResult details = await app.GetAsync($"api/services/{own.State.GetByName<Service>("import")!.Id}");
+
+        Assert.Matches("^run 1 started at .* failed after .*no file\nrun 0 started at .* completed after .*$", string.Join('\n', details.GetTexts("runs")));
     }
 
     [Fact]
@@ -164,5 +182,11 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
         }
 
         Assert.Fail("the stream ended without the event 'end'");
+    }
+
+    private sealed class Import(JobContext job) : BackgroundService
+    {
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) =>
+            job.Argument.Length > 0 ? Task.CompletedTask : throw new InvalidOperationException("no file");
     }
 }
