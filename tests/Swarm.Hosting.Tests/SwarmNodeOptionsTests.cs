@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Configuration;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Security;
@@ -80,6 +81,23 @@ public sealed class SwarmNodeOptionsTests
         Assert.Equal("10.20.0.0/16", Assert.Single(copy.AddressPools));
         Assert.Equal("license=3", Assert.Single(copy.GenericResources));
         Assert.Single(copy.ExternalAuthorities);
+    }
+
+    [Fact]
+    public void Bind_VariablesInTheReadmeOfTheTemplate_SetThePeersAndKeepTheDefaults()
+    {
+        Dictionary<string, string?> variables = RepositoryFile.Read("templates/swarm-app/README.md").Split('\n')
+            .Where(static line => line.StartsWith("export ", StringComparison.Ordinal))
+            .Select(static line => line["export ".Length..].Trim().Replace("SECRET", PeersTests.Secret, StringComparison.Ordinal).Split('='))
+            .ToDictionary(static pair => pair[0].Replace("__", ":", StringComparison.Ordinal), static string? (pair) => pair[1]);
+        var options = new SwarmNodeOptions();
+
+        new ConfigurationBuilder().AddInMemoryCollection(variables).Build().GetSection("Swarm").Bind(options);
+
+        options.Validate();
+        Assert.Equal(["app-1", "app-2", "app-3"], options.Peers);
+        Assert.Equal((PeersTests.Secret, 3, false), (options.Secret, options.Managers, options.HasListenPort));
+        Assert.Equal(new SwarmNodeOptions { Peers = options.Peers }.ClusterTimeout, options.ClusterTimeout);
     }
 
     private static SwarmNodeOptions Wrong(string what) => what switch

@@ -64,7 +64,7 @@ public sealed class AddJobTests : IAsyncDisposable
     [Fact]
     public async Task Number_PausedAttemptWritesAfterItsReplacement_IsRejectedByTheDatabase()
     {
-        string[] sql = [.. ReadPage().Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
+        string[] sql = [.. RepositoryFile.Read("docs/background-work.md").Split("```sql").Skip(1).Select(static part => part.Split("```")[0])];
         using var database = new SqliteConnection($"Data Source={_temporary.At("invoices.db")};Pooling=False");
         await database.OpenAsync();
         Execute(sql[0] + "CREATE TABLE invoices (author TEXT);");
@@ -187,17 +187,6 @@ public sealed class AddJobTests : IAsyncDisposable
     private static void OnWorkers(ServiceBuilder job) => job.Constraint("node.role == worker");
 
     private static void NoPaper(JobContext job) => throw new InvalidOperationException("no paper");
-
-    private static string ReadPage()
-    {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root.FullName, "Swarm.sln")))
-        {
-            root = root.Parent ?? throw new InvalidOperationException("Run the tests inside the repository.");
-        }
-
-        return File.ReadAllText(Path.Combine(root.FullName, "docs/background-work.md"));
-    }
 
     private async Task StartAsync(int managers, int workers, Action<ISwarmBuilder> add) =>
         _cluster = await Testing.TestCluster.StartAsync(new TestClusterOptions
