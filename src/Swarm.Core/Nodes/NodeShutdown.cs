@@ -36,4 +36,10 @@ internal static class NodeShutdown
     /// <summary>Gets whether a node has announced its shutdown and is still stopping its tasks.</summary>
     /// <returns>True from the announcement until the session of the node ends.</returns>
     public static bool IsLeaving(this Node node) => node.Status is { State: NodeStatus.Types.State.Disconnected, Message: Message };
+
+    /// <summary>Gets whether a node can stop its tasks in an orderly way: it is drained, or its host is shutting down.</summary>
+    public static bool IsDrainedOrLeaving(this Node node) => node.Spec?.Availability == NodeSpec.Types.Availability.Drain || node.IsLeaving();
+
+    /// <summary>Gets whether all tasks must leave a node. Null means a removed node.</summary>
+    public static bool MustBeEmpty(this Node? node) => node is null || node.Status?.State == NodeStatus.Types.State.Down || node.IsDrainedOrLeaving();
 }

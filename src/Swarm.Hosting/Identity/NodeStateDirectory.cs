@@ -108,17 +108,7 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
     }
 
     /// <inheritdoc/>
-    public void SaveManagers(IReadOnlyList<string> addresses)
-    {
-        string file = File("managers");
-        Guard(file, () =>
-        {
-            SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(addresses.Take(MaxManagers).Select(static a => a + "\n"))));
-            SafeFile.ReplaceWithNew(file);
-            SafeFile.SyncDirectory(Path);
-            return true;
-        });
-    }
+    public void SaveManagers(IReadOnlyList<string> addresses) => Write(File("managers"), addresses.Take(MaxManagers));
 
     /// <inheritdoc/>
     public int LoadPort()
@@ -217,8 +207,9 @@ public sealed class NodeStateDirectory : INodeIdentityStore, IDisposable
 
     private static void Write(string file, IEnumerable<string> lines) => Guard(file, () =>
     {
-        System.IO.File.WriteAllLines(file + ".new", lines);
-        System.IO.File.Move(file + ".new", file, overwrite: true);
+        SafeFile.WriteNew(file, System.Text.Encoding.UTF8.GetBytes(string.Concat(lines.Select(static line => line + "\n"))));
+        SafeFile.ReplaceWithNew(file);
+        SafeFile.SyncDirectory(System.IO.Path.GetDirectoryName(file)!);
         return true;
     });
 

@@ -50,7 +50,7 @@ internal sealed class ConstraintEnforcer : IController
         while (_nodes.TryPeek(out string? id))
         {
             // A task on an invalid node leaves that node anyway.
-            if (context.Head.Get<Node>(id) is { } node && !NodeDrain.MustBeEmpty(node))
+            if (context.Head.Get<Node>(id) is { } node && !node.MustBeEmpty())
             {
                 foreach ((ClusterTask task, string reason) in Violations(node, context.Head).ToList())
                 {

@@ -42,7 +42,7 @@ internal sealed class GlobalOrchestrator(OrchestrationOptions? options = null) :
         }
 
         bool fits = NodeFit.Matches(service.Spec?.Task, node);
-        if (NodeDrain.MustBeEmpty(node) || (!NodeFit.Allows(service.Spec?.Task, node)
+        if (node.MustBeEmpty() || (!NodeFit.Allows(service.Spec?.Task, node)
             && !slot.Runnable.Any(task => NodeFit.WaitsForProgram(task, service.Spec?.Task, node))))
         {
             return End(slot.Runnable, TaskState.Shutdown);

@@ -101,7 +101,7 @@ internal static class RestartSupervisor
         // because of a new spec. These are not failures.
         bool leaves = before is { NodeId.Length: > 0 } && !EndedByItself(before)
             && head.Get<Node>(before.NodeId) is { } node
-            && (NodeDrain.IsDrainedOrLeaving(node) || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
+            && (node.IsDrainedOrLeaving() || node.HasEndedWith(before) || NodeReturn.HasContinued(before));
         return leaves || updated || delay < TimeSpan.Zero ? TimeSpan.Zero : delay;
     }
 

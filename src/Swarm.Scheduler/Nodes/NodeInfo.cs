@@ -57,10 +57,6 @@ public sealed class NodeInfo
     /// <summary>The nodes with which this node can share networks. It stays the same while a node is unknown, because its tasks remain.</summary>
     internal NetworkReach Reach { get; private set; }
 
-    /// <summary>Whether all tasks must leave the node: it is drained or down, or its host is shutting down.</summary>
-    internal bool LosesItsTasks =>
-        Node.Spec?.Availability == NodeSpec.Types.Availability.Drain || Node.Status?.State == NodeStatus.Types.State.Down || Node.IsLeaving();
-
     /// <summary>Whether the node has reported a problem, for example a full disk.</summary>
     internal bool HasProblem { get; private set; }
 

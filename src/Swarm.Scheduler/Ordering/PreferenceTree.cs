@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 
 namespace Swarm.Scheduler;
 
@@ -21,7 +22,7 @@ internal sealed class PreferenceTree : ICandidates
         foreach (NodeInfo node in group.Nodes.Nodes)
         {
             Branch branch = _root;
-            int tasks = node.IsReady || !node.LosesItsTasks ? group.ServiceTasksOf(node) : 0;
+            int tasks = node.IsReady || !node.Node.MustBeEmpty() ? group.ServiceTasksOf(node) : 0;
             foreach (NodeAttribute label in labels)
             {
                 branch.Tasks += tasks;

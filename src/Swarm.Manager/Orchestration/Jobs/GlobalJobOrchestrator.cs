@@ -43,7 +43,7 @@ internal sealed class GlobalJobOrchestrator(OrchestrationOptions? options = null
             return End(slot.All.FirstOrDefault(), TaskState.Remove);
         }
 
-        if (NodeDrain.MustBeEmpty(node) || !NodeFit.Allows(job.Spec?.Task, node))
+        if (node.MustBeEmpty() || !NodeFit.Allows(job.Spec?.Task, node))
         {
             return End(Array.Find(slot.Runnable, static t => t.ObservedState() != TaskState.Complete), TaskState.Shutdown);
         }

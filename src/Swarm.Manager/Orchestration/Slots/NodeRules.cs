@@ -8,9 +8,6 @@ namespace Swarm.Orchestration.Slots;
 /// <summary>Decides what the state of a node means for its tasks.</summary>
 internal static class NodeRules
 {
-    /// <summary>Whether the node does not respond.</summary>
-    public static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
-
     public static bool AcceptsTasks(Node node) =>
         node.Status?.State == NodeStatus.Types.State.Ready
         && (node.Spec?.Availability ?? NodeSpec.Types.Availability.Active) == NodeSpec.Types.Availability.Active;

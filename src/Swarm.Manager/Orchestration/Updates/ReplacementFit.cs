@@ -141,7 +141,7 @@ internal sealed class ReplacementFit(PlacementOptions options)
 
     // After a change of leader, nodes are not READY until they have reported to the new leader. An update must not fail because of that.
     private static Node Expected(Node node) =>
-        NodeDrain.MustBeEmpty(node) ? node : node.WithStatus((node.Status ?? new NodeStatus()).WithState(NodeStatus.Types.State.Ready));
+        node.MustBeEmpty() ? node : node.WithStatus((node.Status ?? new NodeStatus()).WithState(NodeStatus.Types.State.Ready));
 
     private PlacementFailure? CheckAllNodes(Service service, SlotTasks slot, IStoreReader head, DateTimeOffset now)
     {
