@@ -21,7 +21,7 @@ Kernel            5        no                                                   
 Install           5        no                                                        not:AnsibleTests,ArmReleaseTests
 Docker+installed  3        no                                                        only:TaskOnEngineTests,NetworkedClusterTests,ImageLayersTests
 DashboardPage     3        no                                                        not:PictureTests
-Hosting           2        yes                                                       yes
+Hosting           2        not:PausedHostTests                                       yes
 Networking        2        not:Overlays.*                                            yes
 Runtime           2        yes                                                       yes
 Testing           2        not:PlantedBugTests                                       yes

@@ -15,4 +15,8 @@ internal static partial class ServiceDiscoveryLog
 
     [LoggerMessage(EventId = 1002, Level = LogLevel.Information, Message = "follows the changes of the cluster again ({Kind})")]
     public static partial void ClusterFollowed(ILogger logger, string kind);
+
+    [LoggerMessage(EventId = 1003, Level = LogLevel.Warning,
+        Message = "the service {Service} has no endpoint, so calls by its name fail: {Reason}")]
+    public static partial void NoEndpoint(ILogger logger, string service, string reason);
 }

@@ -19,6 +19,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
     private readonly CancellationTokenSource _stop = new();
     private readonly TimeSpan _startTimeout;
     private readonly TimeProvider _time;
+    private readonly ILogger _logger;
     private Task _work = Task.CompletedTask;
     private Task? _started;
 
@@ -37,7 +38,8 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         _startTimeout = options.StartTimeout;
         _time = time ?? TimeProvider.System;
         _tables = new ClusterTables(OwnAddresses.Read(), [.. options.Networks]);
-        _follower = new EndpointFollower(client, Apply, _time, logger ?? NullLogger<SwarmEndpoints>.Instance);
+        _logger = logger ?? NullLogger<SwarmEndpoints>.Instance;
+        _follower = new EndpointFollower(client, Apply, _time, _logger);
     }
 
     /// <summary>Gets a client that this object disposes.</summary>
@@ -48,11 +50,23 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
     {
         ArgumentNullException.ThrowIfNull(query);
         await WaitForStateAsync(cancellationToken);
+        SwarmEndpointList found;
+        string? problem;
         lock (_lock)
         {
             IReadOnlyList<SwarmEndpoint> endpoints = _tables.Find(query, out string? serviceId);
-            return new SwarmEndpointList(endpoints, _tokens.Get(serviceId));
+            found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId));
+
+            // Incomplete tables would give a wrong reason.
+            problem = serviceId is not null && _follower.Loaded.IsCompleted ? _tables.TakeProblem(serviceId, query, endpoints.Count > 0) : null;
         }
+
+        if (problem is not null)
+        {
+            ServiceDiscoveryLog.NoEndpoint(_logger, query.Service, problem);
+        }
+
+        return found;
     }
 
     /// <inheritdoc/>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -46,6 +47,31 @@ public sealed class SwarmEndpointsTests
         await manager.CreateAsync(Make.Service("s2", "later"));
 
         await changed;
+    }
+
+    [Fact]
+    public async Task FindAsync_ServiceWithoutEndpoints_WarnsOnceUntilItHadEndpoints()
+    {
+        await using MemoryManager manager = await StartAsync();
+        await manager.CreateAsync(Make.Service("s2", "pricing"));
+        var log = new Warnings();
+        await using var endpoints = new SwarmEndpoints(manager.Client, logger: log);
+        var pricing = new EndpointQuery("pricing");
+
+        await endpoints.FindAsync(new EndpointQuery("unknown"), Cancellation);
+        await endpoints.FindAsync(Web, Cancellation);
+        await endpoints.FindAsync(pricing, Cancellation);
+        await endpoints.FindAsync(pricing, Cancellation);
+        Assert.Matches("^the service pricing has no endpoint.*: no task runs yet", Assert.Single(log.Lines));
+
+        await manager.CreateAsync(Make.Task("t2", "s2", "n1"));
+        await manager.CreateAsync(Make.Task("t3", "s2", "n1", reported: [Make.Port(8003, 8003)]));
+        await Eventually.TrueAsync("there is an endpoint", async () => (await endpoints.FindAsync(pricing, Cancellation)).Endpoints.Count == 1);
+        await manager.WriteAsync(static tx => tx.Remove<ClusterTask>("t3"));
+        await Eventually.TrueAsync("there is no endpoint", async () => (await endpoints.FindAsync(pricing, Cancellation)).Endpoints.Count == 0);
+
+        Assert.Equal(2, log.Lines.Count);
+        Assert.Matches("its tasks run, but report no port.*ReportPort", log.Lines[1]);
     }
 
     [Fact]
@@ -123,5 +149,18 @@ public sealed class SwarmEndpointsTests
         var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         token.RegisterChangeCallback(_ => changed.TrySetResult(), null);
         return changed.Task.WaitAsync(TestLimits.Hang, Cancellation);
+    }
+
+    private sealed class Warnings : ILogger<SwarmEndpoints>
+    {
+        public List<string> Lines { get; } = [];
+
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Warning;
+
+        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
+            Lines.Add(formatter(state, exception));
     }
 }

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
+using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Rpc;
 using Availability = Swarm.Api.NodeSpec.Types.Availability;
 
 namespace Swarm.Samples.Swarmctl;
@@ -71,12 +73,40 @@ internal static class NodeCommands
     {
         Names names = await run.ReadNamesAsync();
         IReadOnlyList<ClusterTask> tasks = await run.Client.Tasks.ListAsync(new() { NodeIds = { node.Id } }, run.Cancellation);
-        NodeFields.Of(node).WriteTo(run.Output);
+        NodeFields.Of(node, await ReadLeaderOnlyWorkAsync(run, node)).WriteTo(run.Output);
         ClusterTask[] shown = [.. tasks.Where(t => all || TaskTables.IsCurrent(t))];
         if (shown.Length > 0)
         {
             run.Output.WriteLine();
             TaskTables.Inspect(shown, tasks, names, run.Now).WriteTo(run.Output);
+        }
+    }
+
+    private static async Task<string[]> ReadLeaderOnlyWorkAsync(Invocation run, Node node)
+    {
+        const string Kind = "swarm.ext.v1.lease";
+        const string Prefix = Kind + ".";
+        try
+        {
+            ListResourcesResponse leases = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
+                new ListResourcesRequest { Filters = new() { Kind = Kind, NamePrefixes = { Prefix } } }, cancellationToken: run.Cancellation);
+            return
+            [
+                .. leases.Resources
+                    .Where(r => r.Payload is { } payload && payload.TryUnpack(out Api.Ext.Lease lease) && lease.NodeId == node.Id)
+                    .Select(static r => r.Annotations.Name[Prefix.Length..])
+                    .Order(StringComparer.Ordinal),
+            ];
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.Unimplemented or StatusCode.InvalidArgument or StatusCode.NotFound)
+        {
+            // Managers of SwarmKit have no leases, and reject a kind that they do not know.
+            return [];
+        }
+        catch (RpcException e)
+        {
+            run.Cancellation.ThrowIfCancellationRequested();
+            throw RpcErrors.ToSwarmException(e);
         }
     }
 

@@ -11,8 +11,9 @@ internal static class NodeFields
 {
     /// <summary>Gets the fields of a node.</summary>
     /// <param name="node">The node.</param>
+    /// <param name="leaderOnlyWork">The names of the leader-only work that the node holds.</param>
     /// <returns>The fields.</returns>
-    public static FieldList Of(Node node)
+    public static FieldList Of(Node node, IEnumerable<string> leaderOnlyWork)
     {
         var fields = new FieldList();
         NodeDescription description = node.Description ?? new NodeDescription();
@@ -21,6 +22,7 @@ internal static class NodeFields
         fields.AddIfSet("Hostname", description.Hostname);
         fields.AddIfSet("Version", node.GetVersion());
         fields.AddIfSet("Node Labels", Pairs(node.Spec?.Annotations?.Labels));
+        fields.AddIfSet("Leader-only Work", string.Join(", ", leaderOnlyWork));
         fields.AddHeading("Status:");
         fields.Add("  State", Wire.Name(node.Status?.State ?? NodeStatus.Types.State.Unknown));
         fields.AddIfSet("  Message", node.Status?.Message);

@@ -101,6 +101,7 @@ internal static class ServiceFields
     /// <returns>The text.</returns>
     public static string Replicas(Service service, ServiceStatus status) => service.Spec?.ModeCase switch
     {
+        ServiceSpec.ModeOneofCase.ReplicatedJob when !JobRuns.HasStarted(service) && service.GetRun() == 0 => "no run yet",
         ServiceSpec.ModeOneofCase.ReplicatedJob =>
             string.Create(CultureInfo.InvariantCulture, $"{status.CompletedTasks}/{service.Spec.ReplicatedJob.TotalCompletions} completed"),
         ServiceSpec.ModeOneofCase.GlobalJob =>

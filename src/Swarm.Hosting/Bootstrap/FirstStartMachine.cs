@@ -62,7 +62,10 @@ internal sealed class FirstStartMachine(string id, string address, IReadOnlyList
 
         if (Array.FindAll(others, static r => r.State is null) is { Length: > 0 } missing)
         {
-            return WaitFor(missing);
+            // The creator stops responding before it starts its manager.
+            return _creatorId.Length > 0 && missing is [{ IsMistake: false } creator] && creator.Address == _agreed[0]
+                ? new FirstStartStep.Wait($"{creator.Address} creates the cluster, and does not respond yet. If this continues, check that it runs")
+                : WaitFor(missing);
         }
 
         if (_agreed.Count == 0)

@@ -18,6 +18,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
 {
     // A DNS name often has only the addresses of the machines that run. Two of them must not create a cluster while the third is off.
     private const int MinDnsPeers = 3;
+    private const string CannotJoin = "the cluster exists, but the node cannot join yet";
 
     private static readonly TimeSpan RoundDelay = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan MaxJoinDelay = TimeSpan.FromSeconds(10);
@@ -54,6 +55,12 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
             var delay = new GrowingDelay(context.Time, RoundDelay, MaxJoinDelay);
             while (await AskUntilDecidedAsync(own, linked.Token) is FirstStartStep.Join join)
             {
+                // The error of the previous attempt stays visible, because it says what to do.
+                if (!context.WaitReason.StartsWith(CannotJoin, StringComparison.Ordinal))
+                {
+                    context.ReportWait("the cluster exists, and the node joins it");
+                }
+
                 if (await TryJoinAsync(join.Managers, linked.Token) is { } joined)
                 {
                     return joined;
@@ -62,6 +69,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
                 await Task.Delay(delay.Next(), context.Time, linked.Token);
             }
 
+            context.ReportWait("all peers have agreed, and this node creates the cluster");
             return null;
         }
         catch (OperationCanceledException) when (limit.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
@@ -223,7 +231,7 @@ internal sealed class PeerFormation(NodeContext context, PeerList list)
         }
         catch (SwarmException e) when (e.Code != SwarmErrorCode.FailedPrecondition)
         {
-            Report($"the cluster exists, but the node cannot join yet: {e.Message}", isMistake: false);
+            Report($"{CannotJoin}: {e.Message}", isMistake: false);
             return null;
         }
     }

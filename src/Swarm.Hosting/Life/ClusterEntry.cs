@@ -206,12 +206,10 @@ internal sealed class ClusterEntry(NodeContext context, NodeKeys keys, KnownMana
             throw new SwarmException(SwarmErrorCode.DeadlineExceeded,
                 $"the node could not join at {shown} within {timeout.TotalSeconds:0} s");
         }
-        catch (SwarmException e) when (e.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal))
+        catch (SwarmException e) when (e.Message.Contains(LeaderForwarding.NoLeader, StringComparison.Ordinal)
+            && !e.Message.Contains(LeaderForwarding.HowToRecover, StringComparison.Ordinal))
         {
-            throw new SwarmException(
-                e.Code,
-                $"{e.Message.TrimEnd('.')}. If they have lost their state, start a remaining manager once with --force-new-cluster",
-                e);
+            throw new SwarmException(e.Code, $"{e.Message.TrimEnd('.')}. {LeaderForwarding.HowToRecover}", e);
         }
     }
 

@@ -140,7 +140,8 @@ internal sealed class ServiceDeclarer(
 /// <summary>Log messages of declared services. Event ids and names are part of the public contract.</summary>
 internal static partial class DeclarationLog
 {
-    [LoggerMessage(EventId = 50, Level = LogLevel.Information, Message = "updated the declared service {Service} to version {Version}")]
+    [LoggerMessage(EventId = 50, Level = LogLevel.Information,
+        Message = "updated the declared service {Service} to the settings of this program (version {Version})")]
     public static partial void ServiceUpdated(ILogger logger, string service, string version);
 
     [LoggerMessage(EventId = 51, Level = LogLevel.Information,

@@ -43,7 +43,7 @@ internal static partial class ConsensusLog
         Level = LogLevel.Warning,
         Message = "The cluster has no leader since {Since:u} and rejects changes: "
             + "{Answering} of {Managers} managers are reachable, at least {Needed} are required. "
-            + "Start these managers, or restore their network: {Missing}")]
+            + "Start these managers, or restore their network: {Missing}. " + LeaderForwarding.HowToRecover)]
     public static partial void QuorumLost(ILogger logger, int answering, int managers, int needed, DateTimeOffset since, string missing);
 
     [LoggerMessage(

@@ -27,6 +27,9 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
 
     // The tasks that have an address of this machine, with the ids of their networks.
     private readonly Dictionary<string, string[]> _ownNetworks = new(StringComparer.Ordinal);
+
+    // The services whose missing endpoints were reported, with the port of that query. Queries for their other ports can succeed.
+    private readonly Dictionary<string, string?> _reportedPorts = new(StringComparer.Ordinal);
     private HashSet<string> _changedServices = new(StringComparer.Ordinal);
     private bool _hasListChanged;
     private bool _haveAllChanged;
@@ -41,6 +44,25 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
         _serviceIds.TryGetValue(query.Service, out serviceId) && _tasksOfServices.TryGetValue(serviceId, out var tasks)
             ? new EndpointSelector(_services[serviceId], _nodes, IsShared, query).Select(tasks.Values)
             : [];
+
+    /// <summary>Gets why a service has no endpoints, and what to do. Returns it once, until the service has had endpoints again.</summary>
+    /// <param name="serviceId">The id of the service.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="hasEndpoints">Whether the query has found endpoints.</param>
+    /// <returns>Null if there is nothing new to report.</returns>
+    public string? TakeProblem(string serviceId, EndpointQuery query, bool hasEndpoints)
+    {
+        const string HowToReport = "C# code calls InProcessTaskContext.ReportPort, a process writes SWARM_PORTS_FILE, a container publishes its port";
+        if (hasEndpoints && _reportedPorts.TryGetValue(serviceId, out string? port) && port == query.Port)
+        {
+            _reportedPorts.Remove(serviceId);
+        }
+
+        return hasEndpoints || !_reportedPorts.TryAdd(serviceId, query.Port) ? null
+            : _tasksOfServices.ContainsKey(serviceId)
+                ? $"its tasks run, but report no port{(query.Port is null ? "" : $" '{query.Port}'")}. {HowToReport}"
+            : $"no task runs yet. Try again later, or run 'swarmctl service why {query.Service}'. Each task also needs a port: {HowToReport}";
+    }
 
     /// <summary>Adds or replaces an object.</summary>
     /// <param name="o">A node, service or task.</param>
@@ -127,6 +149,7 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
                 _serviceIds.Remove(name);
             }
 
+            _reportedPorts.Remove(id);
             _hasListChanged = true;
             _changedServices.Add(id);
         }

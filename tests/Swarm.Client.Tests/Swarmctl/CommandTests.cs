@@ -111,6 +111,38 @@ public sealed class CommandTests
     }
 
     [Fact]
+    public async Task NodeInspect_NodeWithLeases_ShowsItsLeaderOnlyWork()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.PutAsync(TestObjects.Node("n1", "node-1"));
+        await manager.PutAsync(TestObjects.Node("n2", "node-2"));
+        await manager.PutAsync(new Extension { Id = "leases", Annotations = new Annotations { Name = "swarm.ext.v1.lease" } });
+        foreach ((string work, string holder) in new[] { ("Shop.Reports", "n1"), ("Shop.Invoices", "n1"), ("Shop.Released", "") })
+        {
+            await manager.PutAsync(new Resource
+            {
+                Id = work,
+                Kind = "swarm.ext.v1.lease",
+                Annotations = new Annotations { Name = $"swarm.ext.v1.lease.{work}" },
+                Payload = Google.Protobuf.WellKnownTypes.Any.Pack(new Api.Ext.Lease { NodeId = holder }),
+            });
+        }
+
+        Assert.Matches("Leader-only Work +: Shop.Invoices, Shop.Reports\n", (await manager.CtlAsync("node", "inspect", "n1")).Succeeded().Output);
+        Assert.DoesNotContain("Leader-only", (await manager.CtlAsync("node", "inspect", "n2")).Succeeded().Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ServiceLs_JobThatNeverRan_SaysSo()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        await manager.Client.Services.CreateAsync(
+            Specs.ServiceBuilder.ReplicatedJob("import").Work("import").Label("swarm.ext.v1.job-on-request", "true"));
+
+        Assert.Contains("no run yet", (await manager.CtlAsync("service", "ls")).Succeeded().Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Node_ThatCannotVoteYet_IsJoining()
     {
         await using TestManager manager = await TestManager.StartAsync();

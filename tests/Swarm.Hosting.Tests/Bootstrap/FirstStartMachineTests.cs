@@ -8,6 +8,20 @@ public sealed class FirstStartMachineTests
     private static readonly string[] Peers = ["a", "b"];
 
     [Fact]
+    public void Creator_StopsRespondingAfterTheAgreement_IsNotCalledMissing()
+    {
+        string[] peers = ["a:1", "b:1"];
+        var machine = new FirstStartMachine("id-b", "b:1", peers);
+        PeerReply[] silent = [new PeerReply("a:1", null, "no connection")];
+        machine.BeginRound(peers);
+        Assert.StartsWith("missing peers: a:1", Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason, StringComparison.Ordinal);
+
+        machine.EndRound([new PeerReply("a:1", new FirstStartMachine("id-a", "a:1", peers).State)]);
+
+        Assert.StartsWith("a:1 creates the cluster", Assert.IsType<FirstStartStep.Wait>(machine.EndRound(silent)).Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Creator_PeerHasANewIdInTheSecondRound_NeedsAThirdRound()
     {
         var machine = new FirstStartMachine("own", "a", Peers);

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Api;
@@ -45,6 +46,41 @@ public sealed class PeerHostsTests : IDisposable
         Assert.Equal(nodes[1].ClusterId, again.ClusterId);
         Assert.NotEqual(nodes[0].NodeId, again.NodeId);
         await Task.WhenAll(returned.StopAsync(cancel), second.StopAsync(cancel), third.StopAsync(cancel));
+    }
+
+    [Fact]
+    public async Task TwoOfThree_LostTheirDirectories_NameTheOption_AndJoinTheForcedCluster()
+    {
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        string cluster;
+        using (IHost first = Build(0, "first"), second = Build(1, "kept"), third = Build(2, "third"))
+        {
+            await Task.WhenAll(first.StartAsync(cancel), second.StartAsync(cancel), third.StartAsync(cancel)).WaitAsync(TestLimits.Hang, cancel);
+            await WaitAsync("three managers vote", () => AreVoters([NodeOf(first), NodeOf(second), NodeOf(third)]));
+            cluster = NodeOf(second).ClusterId;
+            await Task.WhenAll(first.StopAsync(cancel), second.StopAsync(cancel), third.StopAsync(cancel));
+        }
+
+        using IHost one = Build(0, "empty-1"), three = Build(2, "empty-3");
+        Task joined = Task.WhenAll(one.StartAsync(cancel), three.StartAsync(cancel));
+        using (IHost alone = Build(1, "kept"))
+        {
+            Task started = alone.StartAsync(cancel);
+            await WaitAsync("the health checks name the option", () => NamesTheOption(alone) && NamesTheOption(one));
+            await started.WaitAsync(TestLimits.Hang, cancel);
+            await alone.StopAsync(cancel);
+        }
+
+        using IHost forced = Build(1, "kept", forcesNewCluster: true);
+        await Task.WhenAll(forced.StartAsync(cancel), joined).WaitAsync(TestLimits.Hang, cancel);
+        SwarmNode[] nodes = [NodeOf(one), NodeOf(forced), NodeOf(three)];
+        await WaitAsync("three managers vote again", () => nodes.All(static n => n.Status.IsReady) && AreVoters(nodes));
+
+        Assert.All(nodes, node => Assert.Equal(cluster, node.ClusterId));
+        await Task.WhenAll(one.StopAsync(cancel), forced.StopAsync(cancel), three.StopAsync(cancel));
+
+        static bool NamesTheOption(IHost host) => SwarmNodeHealthCheck.Check(NodeOf(host).Status, HealthStatus.Unhealthy)
+            .Description!.Contains("SwarmNodeOptions.ForceNewCluster", StringComparison.Ordinal);
     }
 
     // ManagerKeeperCoreTests shows with virtual time that the drained node is not promoted later either.
@@ -95,13 +131,13 @@ public sealed class PeerHostsTests : IDisposable
 
     private Task WaitAsync(string what, Func<bool> holds) => Eventually.TrueAsync(holds, () => string.Join('\n', _log.Lines.TakeLast(60)), what);
 
-    private IHost Build(int peer, string directory, string[]? peers = null)
+    private IHost Build(int peer, string directory, string[]? peers = null, bool forcesNewCluster = false)
     {
         HostApplicationBuilder builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders().AddProvider(_log);
         builder.Services
-            .AddSwarmNode(node => (node.Peers, node.Secret, node.Listen, node.StateDirectory) =
-                (peers ?? _peers, PeersTests.Secret, _peers[peer], _temporary.At(directory)))
+            .AddSwarmNode(node => (node.Peers, node.Secret, node.Listen, node.StateDirectory, node.ForceNewCluster) =
+                (peers ?? _peers, PeersTests.Secret, _peers[peer], _temporary.At(directory), forcesNewCluster))
             .UseInProcessExecutor(static _ => { });
         return builder.Build();
     }

@@ -103,6 +103,7 @@ public sealed class AddWorkTests : IDisposable
         await RunVersionAsync(version, replicas: 3, async client => Assert.Equal(3UL, await ReplicasAsync(client)));
 
         await RunVersionAsync(version, replicas: 5, async client => Assert.Equal(5UL, await ReplicasAsync(client)));
+        Assert.Contains(_host.Lines, l => l.Contains($"to the settings of this program (version {version})", StringComparison.Ordinal));
     }
 
     [Fact]

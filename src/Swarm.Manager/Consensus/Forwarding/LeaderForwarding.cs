@@ -26,6 +26,10 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     public const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "
         + "Make sure more than half of the managers are online.";
 
+    /// <summary>Says what to do if the missing managers cannot return.</summary>
+    public const string HowToRecover = "If they have lost their state, start a remaining manager once with --force-new-cluster "
+        + "(in a host program: SwarmNodeOptions.ForceNewCluster)";
+
     private static readonly FrozenSet<string> Forwarded = new[]
     {
         Control.Descriptor, Logs.Descriptor, Dispatcher.Descriptor, CA.Descriptor,
@@ -178,8 +182,9 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     }
 
     /// <summary>Describes why there is no leader, and what to do.</summary>
-    internal string DescribeNoLeader() =>
-        GetMissingManagers() is { Length: > 0 } missing ? $"{NoLeader} Start these managers, or restore their network: {missing}" : NoLeader;
+    internal string DescribeNoLeader() => GetMissingManagers() is { Length: > 0 } missing
+        ? $"{NoLeader} Start these managers, or restore their network: {missing}. {HowToRecover}"
+        : NoLeader;
 
     /// <summary>Adds a task that completes at the next leadership change.</summary>
     internal void AddWaiter(TaskCompletionSource waiter)

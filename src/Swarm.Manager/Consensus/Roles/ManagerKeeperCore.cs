@@ -31,6 +31,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
+    // A new leader does not report too few nodes during this time, because the nodes of a new cluster are still joining.
+    private static readonly TimeSpan ReportDelay = TimeSpan.FromSeconds(15);
+
     // If a timer is later than this, the leader was paused. It does not know who was reachable in that time.
     private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(10);
 
@@ -47,6 +50,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private DateTimeOffset? _improvableSince;
     private string _choiceOfOperator = "";
     private int _reportedCount;
+    private DateTimeOffset _reportsFrom;
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
 
@@ -57,7 +61,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
-        _view = view;
+        (_view, _reportsFrom) = (view, now + ReportDelay);
         Check(now);
     }
 
@@ -199,7 +203,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             Outputs.Add(_inFlight);
         }
 
-        bool isIdle = _inFlight is null && _awaySince.Count == 0 && _improvableSince is null && _pauses.Next is null;
+        bool isIdle = _inFlight is null && _awaySince.Count == 0 && _improvableSince is null && _pauses.Next is null && now >= _reportsFrom;
         NextTimer = isIdle ? null : now + CheckInterval;
     }
 
@@ -263,7 +267,11 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             return new(ManagerChangeKind.Remove, former, DescribeSuccessor(FindSuccessor(former)!));
         }
 
-        ReportCount(target);
+        if (now >= _reportsFrom)
+        {
+            ReportCount(target);
+        }
+
         ManagerChange? improvement = _awaySince.Count > 0 ? null : FindImprovement(sites, candidates, target);
         _improvableSince = improvement is null ? null : _improvableSince ?? now;
         return now - _improvableSince >= ChangeDelay ? improvement : null;

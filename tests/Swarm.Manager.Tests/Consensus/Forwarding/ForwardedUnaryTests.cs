@@ -120,7 +120,7 @@ public sealed class ForwardedUnaryTests
         world.Managers[0].Forwarding.GetMissingManagers = static () => "m3 (10.0.0.3:4242)";
 
         Assert.EndsWith(
-            " Start these managers, or restore their network: m3 (10.0.0.3:4242)",
+            " Start these managers, or restore their network: m3 (10.0.0.3:4242). " + LeaderForwarding.HowToRecover,
             world.Rejected(world.Client(0), "x").Status.Detail,
             StringComparison.Ordinal);
     }

@@ -30,6 +30,20 @@ public sealed class ManagerKeeperCoreTests
         Assert.Equal(count < wanted ? new TooFewManagers(count, wanted) : null, world.Reports.SingleOrDefault());
     }
 
+    [Fact]
+    public void Workers_JoinInTheFirstSeconds_AreNotReportedAsTooFew()
+    {
+        var world = KeeperWorld.Create(3, "a");
+        world.Run(10);
+        world.Add("b");
+        world.Add("c");
+
+        world.Run(Minute);
+
+        Assert.Equal("a b c", world.Voters);
+        Assert.Empty(world.Reports);
+    }
+
     [Theory]
     [InlineData("no offer")]
     [InlineData("drained")]
