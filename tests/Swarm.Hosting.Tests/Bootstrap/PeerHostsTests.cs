@@ -66,7 +66,11 @@ public sealed class PeerHostsTests : IDisposable
         using (IHost alone = Build(1, "kept"))
         {
             Task started = alone.StartAsync(cancel);
-            await WaitAsync("the health checks name the option", () => NamesTheOption(alone) && NamesTheOption(one));
+            await WaitAsync("the manager logs the option", () => _log.Lines.Any(
+                static l => l.StartsWith("Warning: The cluster has no leader", StringComparison.Ordinal) && NamesTheOption(l)));
+            await WaitAsync(
+                "the health check of an empty node names the option",
+                () => NamesTheOption(SwarmNodeHealthCheck.Check(NodeOf(one).Status, HealthStatus.Unhealthy).Description!));
             await started.WaitAsync(TestLimits.Hang, cancel);
             await alone.StopAsync(cancel);
         }
@@ -79,8 +83,7 @@ public sealed class PeerHostsTests : IDisposable
         Assert.All(nodes, node => Assert.Equal(cluster, node.ClusterId));
         await Task.WhenAll(one.StopAsync(cancel), forced.StopAsync(cancel), three.StopAsync(cancel));
 
-        static bool NamesTheOption(IHost host) => SwarmNodeHealthCheck.Check(NodeOf(host).Status, HealthStatus.Unhealthy)
-            .Description!.Contains("SwarmNodeOptions.ForceNewCluster", StringComparison.Ordinal);
+        static bool NamesTheOption(string text) => text.Contains("SwarmNodeOptions.ForceNewCluster", StringComparison.Ordinal);
     }
 
     // ManagerKeeperCoreTests shows with virtual time that the drained node is not promoted later either.
