@@ -59,6 +59,12 @@ public sealed record SwarmNodeStatus(
     /// </summary>
     public IReadOnlyDictionary<string, string> Executors { get; internal init; } = ImmutableSortedDictionary<string, string>.Empty;
 
+    /// <summary>Gets the number of managers that the peers of the node can provide. 0 without peers.</summary>
+    internal int ExpectedManagers { get; init; }
+
+    /// <summary>Gets the address at which the other nodes reach this node, if it is a manager.</summary>
+    internal string OwnAddress { get; init; } = "";
+
     /// <summary>
     /// Gets whether the node is ready to run tasks and to accept requests. A ready node is running and has a session. On a manager, the
     /// cluster must also have a leader.

@@ -9,7 +9,8 @@ namespace Swarm.Hosting;
 /// Healthy: the agent has a session with a manager, and the certificate is valid. On a manager, the manager part is running and the cluster
 /// has a leader.
 /// Degraded: the node cannot run new tasks, for example because its disk is full. Or an executor does not work. Or the
-/// certificate could not be renewed, and less than a quarter of its lifetime is left.
+/// certificate could not be renewed, and less than a quarter of its lifetime is left. Or a cluster with
+/// <see cref="SwarmNodeOptions.Peers"/> has fewer managers than it should have.
 /// Unhealthy: all other cases.
 /// The description lists each problem. The data contain the state of the session, the leader, the certificate and each executor.
 /// </remarks>
@@ -72,6 +73,16 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
             && status.CertificateProblem.Length > 0 && rest < status.CertificateLifetime * RenewalWarningFraction)
         {
             yield return $"the node's certificate expires in {RoundToSeconds(rest)} and could not be renewed{FormatReason(status.CertificateProblem)}";
+        }
+
+        // An operator waits for a healthy node, and then restarts the next one. That must not end the majority of the managers.
+        if (status.Managers.Count > 0 && status.Managers.Count < status.ExpectedManagers)
+        {
+            yield return $"the cluster has only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";
+        }
+        else if (status.ExpectedManagers > 1 && status.Managers.Any(m => m.Value == status.OwnAddress && m.Key != status.NodeId))
+        {
+            yield return "this node has not yet replaced the manager that had its address. Do not stop a manager now";
         }
 
         if (status.AgentProblem.Length > 0)

@@ -117,6 +117,7 @@ internal sealed class NodeTelemetry : IDisposable
     public SwarmNodeStatus Status()
     {
         SessionState session = _session;
+        SwarmNodeOptions options = _context.Options;
         SwarmManager? manager = Manager();
         NodeCredentials? credentials = _context.Credentials.Current;
         return new SwarmNodeStatus(
@@ -140,6 +141,8 @@ internal sealed class NodeTelemetry : IDisposable
                 ? ManagerAddresses()
                 : ImmutableSortedDictionary<string, string>.Empty,
             Executors = Volatile.Read(ref _executors),
+            ExpectedManagers = CountExpectedManagers(options),
+            OwnAddress = options.Advertise.Length > 0 ? options.Advertise : options.Listen,
         };
     }
 
@@ -152,6 +155,11 @@ internal sealed class NodeTelemetry : IDisposable
             _swarmKitMeter.Dispose();
         }
     }
+
+    // A single entry is a DNS name, which has at least three addresses. The number of managers is odd.
+    private static int CountExpectedManagers(SwarmNodeOptions options) => options is { Peers.Count: > 0 and var peers, Managers: { } wanted }
+        ? Math.Min(wanted, peers == 1 ? 3 : peers - 1 + (peers % 2))
+        : 0;
 
     private KeyValuePair<string, object?>[] NodeTags() =>
         [new("swarm.node.id", _context.Credentials.Current?.NodeId ?? ""), new("swarm.node.name", _context.Options.NodeName)];

@@ -41,6 +41,8 @@ public sealed class PeerHostsTests : IDisposable
         using IHost returned = Build(0, "empty");
         await returned.StartAsync(cancel);
         SwarmNode again = NodeOf(returned);
+        await WaitAsync("the node is healthy", () => SwarmNodeHealthCheck.Check(again.Status, HealthStatus.Unhealthy).Status == HealthStatus.Healthy);
+        Assert.Equal(NodeRole.Manager, again.Status.Role);
         await WaitAsync("the node is a manager again", () => again.Status.IsReady && AreVoters([again, nodes[1], nodes[2]]));
 
         Assert.Equal(nodes[1].ClusterId, again.ClusterId);

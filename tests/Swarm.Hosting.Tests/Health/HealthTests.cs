@@ -36,6 +36,8 @@ public sealed class HealthTests : IDisposable
         { "a quarter left, renewals fail", "Healthy", "session with the manager at m:1" },
         { "less than a quarter left, renewals fail", "Degraded", "the node's certificate expires in 22.00:00:00 and could not be renewed: nobody answers" },
         { "less than a quarter left, not tried yet", "Healthy", "session with the manager at m:1" },
+        { "one of three managers", "Degraded", "the cluster has only 1 of 3 managers. Do not stop a manager now" },
+        { "replaces a manager", "Degraded", "this node has not yet replaced the manager that had its address. Do not stop a manager now" },
         { "disk full", "Degraded", "the disk is full" },
         { "executor unable", "Degraded", "executor docker: the engine does not answer" },
         { "executor unable and no leader", "Unhealthy", "the cluster has no leader; executor docker: the engine does not answer" },
@@ -57,6 +59,11 @@ public sealed class HealthTests : IDisposable
             "a quarter left, renewals fail" => Well with { CertificateRemaining = TimeSpan.FromDays(22.5), CertificateProblem = "nobody answers" },
             "less than a quarter left, renewals fail" => Well with { CertificateRemaining = TimeSpan.FromDays(22), CertificateProblem = "nobody answers" },
             "less than a quarter left, not tried yet" => Well with { CertificateRemaining = TimeSpan.FromDays(22) },
+            "one of three managers" => Well with { ExpectedManagers = 3, Managers = new Dictionary<string, string> { ["a"] = "m:1" } },
+            "replaces a manager" => Well with
+            {
+                ExpectedManagers = 3, OwnAddress = "m:2", Managers = new Dictionary<string, string> { ["a"] = "m:1", ["b"] = "m:2", ["c"] = "m:3" },
+            },
             "disk full" => Well with { AgentProblem = "the disk is full" },
             "executor unable" => Well with { Executors = unable },
             "executor unable and no leader" => Well with { Executors = unable, HasLeader = false },
