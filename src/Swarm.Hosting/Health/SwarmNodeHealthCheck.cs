@@ -76,9 +76,9 @@ public sealed class SwarmNodeHealthCheck(SwarmNode node) : IHealthCheck
         }
 
         // An operator waits for a healthy node, and then restarts the next one. That must not end the majority of the managers.
-        if (status.Managers.Count > 0 && status.Managers.Count < status.ExpectedManagers)
+        if (status.SessionManager.Length > 0 && status.Managers.Count < status.ExpectedManagers)
         {
-            yield return $"the cluster has only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";
+            yield return $"the node knows only {status.Managers.Count} of {status.ExpectedManagers} managers. Do not stop a manager now";
         }
         else if (status.ExpectedManagers > 1 && status.Managers.Any(m => m.Value == status.OwnAddress && m.Key != status.NodeId))
         {

@@ -36,7 +36,7 @@ public sealed class HealthTests : IDisposable
         { "a quarter left, renewals fail", "Healthy", "session with the manager at m:1" },
         { "less than a quarter left, renewals fail", "Degraded", "the node's certificate expires in 22.00:00:00 and could not be renewed: nobody answers" },
         { "less than a quarter left, not tried yet", "Healthy", "session with the manager at m:1" },
-        { "one of three managers", "Degraded", "the cluster has only 1 of 3 managers. Do not stop a manager now" },
+        { "one of three managers", "Degraded", "the node knows only 1 of 3 managers. Do not stop a manager now" },
         { "replaces a manager", "Degraded", "this node has not yet replaced the manager that had its address. Do not stop a manager now" },
         { "disk full", "Degraded", "the disk is full" },
         { "executor unable", "Degraded", "executor docker: the engine does not answer" },
