@@ -25,20 +25,28 @@ public sealed class ConntrackClient : IDisposable
     internal IReadOnlyList<TrackedConnection> GetConnections()
     {
         var list = new List<TrackedConnection>();
+        ReadConnections(onlyOpen: false, list.Add);
+        return list;
+    }
+
+    /// <summary>Reads the connections of <see cref="GetConnections"/> one by one, without a list.</summary>
+    /// <param name="onlyOpen">Whether to skip TCP connections that have not started completely, or have ended. They need no memory.</param>
+    /// <param name="onConnection">Receives each connection.</param>
+    /// <exception cref="NetlinkException">The kernel rejected the request.</exception>
+    internal void ReadConnections(bool onlyOpen, Action<TrackedConnection> onConnection)
+    {
         lock (_gate)
         {
             _request.Clear();
             _request.Begin(ConntrackWire.Get, NetlinkFlags.Dump).Header(ConntrackWire.HeaderFor(null)).End();
-            _socket.Read(_request, "list the tracked connections", list, static (in message, list) =>
+            _socket.Read(_request, "list the tracked connections", (onlyOpen, onConnection), static (in message, state) =>
             {
-                if (ConntrackWire.Read(message) is { } connection)
+                if ((!state.onlyOpen || ConntrackWire.IsOpen(message)) && ConntrackWire.Read(message) is { } connection)
                 {
-                    list.Add(connection);
+                    state.onConnection(connection);
                 }
             });
         }
-
-        return list;
     }
 
     /// <summary>

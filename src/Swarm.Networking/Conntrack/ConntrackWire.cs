@@ -20,6 +20,7 @@ internal static class ConntrackWire
     internal const ushort Original = 1;
     internal const ushort Reply = 2;
     private const ushort Status = 3;
+    private const ushort ProtocolInfo = 4;
     private const ushort Mark = 8;
     private const ushort Id = 12;
     private const ushort Zone = 18;
@@ -40,6 +41,12 @@ internal static class ConntrackWire
     private const ushort FilterReply = 2;
     private const uint BySource = 1;
     private const uint ByProtocol = 1 << 3;
+
+    // CTA_PROTOINFO_TCP, CTA_PROTOINFO_TCP_STATE, and TCP_CONNTRACK_… from nf_conntrack_tcp.h
+    private const ushort TcpInfo = 1;
+    private const ushort TcpState = 1;
+    private const byte Established = 3;
+    private const byte CloseWait = 5;
 
     private const ushort Nested = 0x8000;
 
@@ -119,6 +126,21 @@ internal static class ConntrackWire
         }
 
         batch.End();
+    }
+
+    /// <summary>Checks whether data can still flow in at least one direction. Other protocols than TCP are open while they are tracked.</summary>
+    internal static bool IsOpen(in NetlinkMessage message)
+    {
+        message.Read<Header>(out NetlinkAttributes attributes);
+        foreach (NetlinkAttribute attribute in Find(Find(attributes, ProtocolInfo), TcpInfo))
+        {
+            if (attribute.Type == TcpState)
+            {
+                return attribute.Read<byte>() is >= Established and <= CloseWait;
+            }
+        }
+
+        return true;
     }
 
     internal static TrackedConnection? Read(in NetlinkMessage message)

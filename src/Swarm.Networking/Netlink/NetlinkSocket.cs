@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 using Swarm.Unix;
@@ -111,6 +112,14 @@ internal sealed class NetlinkSocket : IDisposable
         var failures = new List<NetlinkFailure>(0);
         bool isComplete = Receive(0, sequence, 1, failures, state, handler);
         return failures.Count == 0 ? isComplete : throw new NetlinkException(failures[0].Errno, operation, "", failures[0].Detail);
+    }
+
+    /// <summary>Converts this socket to one that can wait for events of the kernel without a thread. Do not use this object afterwards.</summary>
+    public Socket Detach()
+    {
+        var handle = new SafeSocketHandle(_socket.DangerousGetHandle(), ownsHandle: true);
+        _socket.SetHandleAsInvalid();
+        return new Socket(handle);
     }
 
     public void Dispose() => _socket.Dispose();

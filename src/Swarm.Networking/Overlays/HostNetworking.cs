@@ -31,6 +31,7 @@ public sealed class HostNetworking : IAsyncDisposable
     private readonly PortReservations _ports;
     private readonly HostEncryption _encryption;
     private readonly IpForwardSetting _forwarding;
+    private readonly OnDemandServices _onDemand;
     private readonly TaskDnsServers? _dnsServers;
     private readonly BalancerDnsServers? _balancerDnsServers;
     private HostNetworks? _desired;
@@ -60,6 +61,7 @@ public sealed class HostNetworking : IAsyncDisposable
         _plan = new OverlayPlan(hasIpvs, _options.IdleTimeout);
         _ports = new PortReservations(_namespaces.Host);
         _forwarding = new IpForwardSetting(_namespaces);
+        _onDemand = new OnDemandServices(_namespaces, ownRules);
         _encryption = new HostEncryption(_namespaces.Host, Capabilities.HasNftables, Capabilities.Iptables);
         if (_options.Dns is { } dns)
         {
@@ -76,6 +78,9 @@ public sealed class HostNetworking : IAsyncDisposable
 
     /// <summary>The published ports that do not work on this host now. Empty before the first call of <see cref="Apply"/>.</summary>
     internal IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
+
+    /// <summary>The clients of the services with <see cref="OverlayService.IsOnDemand"/>.</summary>
+    internal ClientNotices Clients => _onDemand.Clients;
 
     /// <summary>
     /// Changes the kernel to match the desired state. The first call reads the complete state of the kernel. Later calls only compare the
@@ -171,6 +176,36 @@ public sealed class HostNetworking : IAsyncDisposable
         }
     }
 
+    /// <summary>
+    /// Counts the open connections that this host has sent to the tasks of services. Reads the tracked connections once for each network in
+    /// which these services have tasks. Changes of the kernel do not wait for this.
+    /// </summary>
+    /// <param name="ids">The <see cref="OverlayService.Id"/> of the services.</param>
+    /// <returns>The numbers by id. Services without connections are missing.</returns>
+    /// <exception cref="IOException">The kernel rejected the request, or a network was removed meanwhile.</exception>
+    internal Dictionary<string, long> CountConnections(IReadOnlySet<string> ids)
+    {
+        HostNetworks? desired;
+        lock (_gate)
+        {
+            ObjectDisposedException.ThrowIf(_isDisposed, this);
+            desired = _desired;
+        }
+
+        var counts = new Dictionary<string, long>(StringComparer.Ordinal);
+        foreach (OverlayNetwork network in desired?.Networks ?? [])
+        {
+            OverlayService[] services = [.. network.Services.Where(s => s.Backends.Count > 0 && ids.Contains(s.Id))];
+            if (services.Length > 0)
+            {
+                using NetworkNamespace sandbox = NetworkNamespace.OpenNamed(OverlayPlan.SandboxOf(desired!.Owner, network));
+                StatisticsReader.CountOpen(sandbox, services, Balancer == BalancerKind.Ipvs && network.IsDirectReturn, counts);
+            }
+        }
+
+        return counts;
+    }
+
     /// <summary>Removes all objects of an owner from the kernel.</summary>
     /// <param name="desired">The desired state. Its networks are ignored.</param>
     /// <returns>The applied changes and the errors.</returns>
@@ -215,6 +250,7 @@ public sealed class HostNetworking : IAsyncDisposable
             _isDisposed = true;
             RestoreDnsServers();
             _ports.Dispose();
+            _onDemand.Dispose();
             _namespaces.Dispose();
         }
 
@@ -292,6 +328,7 @@ public sealed class HostNetworking : IAsyncDisposable
         // Removes old tunnels before their encryption ends, and enables encryption before new tunnels are created.
         changes.AddRange(_namespaces.Remove(desired.Owner, OverlayPlan.NamespacesOf(desired), failures).Select(static r => $"{r}: remove the namespace"));
         HostNetworks safe = _encryption.Apply(desired, isRead, changes, failures);
+        safe = _onDemand.Check(safe, isRead, failures);
         IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(_ports.Reserve(safe, failures), _dnsServers, _forwarding.Check(desired));
         DateTimeOffset now = _options.Time.GetUtcNow();
         HashSet<string> open = [.. plans.Select(static p => p.Namespace)];
@@ -322,6 +359,7 @@ public sealed class HostNetworking : IAsyncDisposable
             open = again;
         }
 
+        _onDemand.Listen(safe, failures);
         _balancerDnsServers?.Update(desired, _namespaces.Open, failures);
         changes.AddRange(_forwarding.Release(desired, failures).Select(static s => Describe("", s)));
         var report = new NetworkingReport(changes, failures);

@@ -27,7 +27,7 @@ internal static class SandboxRules
                 : [.. PublishedPortForwarding.BalanceWithRules(network, family), .. Balance(network, family)];
             IEnumerable<PacketRule> drop = hasIpvs ? DropUnmarked(network, balancer) : DropUnbalanced(balance);
             PacketRule[] rules = [.. CaptureDns(network, balancer), .. balance, .. drop, .. TranslateSources(network, balancer, hasIpvs)];
-            yield return new RulesEntry(family == AddressFamily.InterNetworkV6, rules);
+            yield return new RulesEntry(family == AddressFamily.InterNetworkV6, [.. OnDemandServices.CreateRules(network, family), .. rules]);
             foreach (KernelEntry entry in hasIpvs ? PublishedPortForwarding.BalanceWithIpvs(network, family, host) : [])
             {
                 yield return entry;
@@ -48,7 +48,7 @@ internal static class SandboxRules
             .. service.Backends.Where(static b => b.Weight > 0)
                 .SelectMany(b => b.Addresses.Where(a => a.AddressFamily == family).Select(a => new PacketTarget(a, port, b.Weight))),
         ];
-        return targets.Length > 0 ? new(targets, service.Persistence > TimeSpan.Zero) : null;
+        return targets.Length > 0 && !service.IsClosed ? new(targets, service.Persistence > TimeSpan.Zero) : null;
     }
 
     private static IEnumerable<PacketRule> Mark(OverlayNetwork network, AddressFamily family) =>

@@ -19,6 +19,46 @@ internal static class StatisticsReader
         })));
     }
 
+    /// <summary>Counts the open connections that the balancer of a network has sent to the tasks of services.</summary>
+    /// <param name="ns">The namespace of the network.</param>
+    /// <param name="services">The services.</param>
+    /// <param name="isDirectReturn">Whether replies do not pass the balancer. Then only IPVS knows which connections are open.</param>
+    /// <param name="counts">The numbers by <see cref="OverlayService.Id"/>. They are increased.</param>
+    public static void CountOpen(NetworkNamespace ns, IEnumerable<OverlayService> services, bool isDirectReturn, Dictionary<string, long> counts)
+    {
+        var owners = new Dictionary<IPAddress, string>();
+        foreach (OverlayService service in services)
+        {
+            foreach (IPAddress address in service.Backends.SelectMany(static b => b.Addresses))
+            {
+                owners[address] = service.Id;
+            }
+        }
+
+        void Add(IPAddress task, long count)
+        {
+            if (count > 0 && owners.TryGetValue(task, out string? id))
+            {
+                counts[id] = counts.GetValueOrDefault(id) + count;
+            }
+        }
+
+        if (isDirectReturn)
+        {
+            using IpvsClient ipvs = ns.Run(static () => new IpvsClient());
+            foreach ((IPAddress task, (long active, _)) in FromIpvs(ipvs))
+            {
+                Add(task, active);
+            }
+
+            return;
+        }
+
+        // A connection with an unchanged destination was balanced by another host, which counts it.
+        using ConntrackClient client = ns.Run(static () => new ConntrackClient());
+        client.ReadConnections(onlyOpen: true, c => Add(c.Reply.Source.Address, c.Reply.Source.Address.Equals(c.Original.Destination.Address) ? 0 : 1));
+    }
+
     private static Dictionary<IPAddress, (long Active, long All)> FromIpvs(IpvsClient ipvs)
     {
         var counts = new Dictionary<IPAddress, (long, long)>();

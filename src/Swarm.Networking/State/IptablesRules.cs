@@ -64,6 +64,8 @@ internal static class IptablesRules
         {
             PacketAction.Accept or PacketAction.AcceptForwarded => [match + "-j ACCEPT"],
             PacketAction.Drop => [match + "-j DROP"],
+            PacketAction.Report report =>
+                [$"{match}-m limit --limit {PacketAction.Report.MaxPerSecond}/s -j NFLOG --nflog-prefix {report.Text} --nflog-group {PacketLog.Group}"],
             PacketAction.SetMark set => [string.Create(CultureInfo.InvariantCulture, $"{match}-j MARK --set-xmark 0x{set.Mark:x}/0xffffffff")],
             PacketAction.TranslateSource { Address: null, Port: 0 } => [match + "-j MASQUERADE"],
             PacketAction.TranslateSource from => [$"{match}-j SNAT --to-source {Target(from.Address, from.Port)}"],

@@ -99,6 +99,9 @@ internal sealed class KernelSteps(
         AddFailures(rejected, batch.Describe);
     }
 
+    /// <summary>Checks whether a change of IPVS disables or removes something.</summary>
+    public static bool IsDisabling(KernelChange change) => OrderOf(change) > 1;
+
     // First adds the destinations that accept connections, then disables and removes others. So a connection always finds a destination,
     // even if all of them change.
     private static int OrderOf(KernelChange change) => change switch

@@ -81,12 +81,18 @@ internal sealed class NamespaceKernel : IDisposable
         var steps = new KernelSteps(this, _links, hostLinks, open, failures);
         steps.Remove([.. changes.Where(static c => c.After is null)]);
         IReadOnlyList<LinkEntry> missing = steps.Create([.. changes.Where(static c => c.After is not null)]);
-        steps.ApplyIpvs(changes);
+
+        // IPVS refuses connections when its last destination is disabled. If clients must wait instead, the rules for that come first.
+        bool beginsToWait = changes.Any(static c => c.After is RulesEntry after
+            && after.Rules.Where(static r => r.IsForWaiting).Except((c.Before as RulesEntry)?.Rules ?? []).Any());
+        bool IsLate(KernelChange change) => beginsToWait && change.Before is not null && KernelSteps.IsDisabling(change);
+        steps.ApplyIpvs([.. changes.Where(c => !IsLate(c))]);
         foreach (KernelChange change in changes.Where(static c => c.Entry is RulesEntry or SettingEntry or IpvsTimeoutEntry))
         {
             Try(failures, () => Set(change));
         }
 
+        steps.ApplyIpvs([.. changes.Where(IsLate)]);
         BackendEntry[] gone = [.. changes.Where(static c => c.After is null).Select(static c => c.Before).OfType<BackendEntry>()];
         if (gone.Length > 0)
         {

@@ -94,6 +94,8 @@ internal static class NftRules
         PacketAction.Accept => "accept",
         PacketAction.AcceptForwarded => string.Create(CultureInfo.InvariantCulture, $"meta mark set meta mark or {PacketAction.ForwardedMark} accept"),
         PacketAction.Drop => "drop",
+        PacketAction.Report report => string.Create(
+            CultureInfo.InvariantCulture, $"limit rate {PacketAction.Report.MaxPerSecond}/second log prefix \"{report.Text}\" group {PacketLog.Group}"),
         PacketAction.SetMark mark => string.Create(CultureInfo.InvariantCulture, $"meta mark set {mark.Mark}"),
         PacketAction.TranslateSource { Address: null, Port: 0 } => "masquerade",
         PacketAction.TranslateSource from => $"snat to {Target(from.Address, from.Port)}",

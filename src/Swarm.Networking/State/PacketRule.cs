@@ -75,6 +75,9 @@ internal sealed record PacketRule(PacketHook Hook, PacketAction Action)
 
     /// <summary>Whether the rule matches only the first packets of connections, before there was a reply.</summary>
     public bool IsNew { get; init; }
+
+    /// <summary>Whether the rule lets clients wait for a task. It must exist before the last task gets no connections.</summary>
+    public bool IsForWaiting { get; init; }
 }
 
 /// <summary>The action of a rule for matching packets.</summary>
@@ -92,6 +95,16 @@ internal abstract record PacketAction
     public sealed record AcceptForwarded : PacketAction;
 
     public sealed record Drop : PacketAction;
+
+    /// <summary>
+    /// Sends a text to the <see cref="Firewall.PacketLog"/> of the namespace, at most <see cref="MaxPerSecond"/> times per second. Later rules
+    /// still see the packet.
+    /// </summary>
+    /// <param name="Text">Up to 63 characters, without spaces and quotes.</param>
+    public sealed record Report(string Text) : PacketAction
+    {
+        public const int MaxPerSecond = 2;
+    }
 
     public sealed record SetMark(uint Mark) : PacketAction;
 
