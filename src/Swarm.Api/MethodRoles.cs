@@ -96,6 +96,8 @@ public static class MethodRoles
             "Start", "Stop");
         Add(table, Writers, "/swarm.ext.v1.Revisions/",
             "RollBack");
+        Add(table, Nodes, "/swarm.ext.v1.Scaling/",
+            "Report");
         Add(table, Readers, "/swarm.ext.v1.Usage/",
             "Read");
         return table.ToFrozenDictionary(StringComparer.Ordinal);

@@ -40,7 +40,7 @@ public sealed class MethodRolesTests
             ("NodeCA" or "Formation", _) => Joining,
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
             ("Departure", _) or ("Leases", "Renew") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
-            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Jobs", _) => Nodes,
+            ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Jobs" or "Scaling", _) => Nodes,
             ("Control", var name) => name.StartsWith("Get", StringComparison.Ordinal) || name.StartsWith("List", StringComparison.Ordinal)
                 ? Readers
                 : Writers,
