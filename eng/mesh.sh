@@ -2,8 +2,9 @@
 # The demonstration of run.sh --mesh: three hosts, each with its own Docker Engine and node. Argument 1: yes = stop everything after the last step.
 # SWARM_MESH_RATE: the number of new connections per second while the service is updated (default: 500), or `half`, which measures the maximum without an
 # update first. SWARM_MESH_HOSTS: the number of hosts (default: 3). SWARM_MESH_LIMIT: the maximum time of a request in seconds (default: 2).
+# SWARM_MESH_REPLICAS: the number of replicas to which the service scales under this load (default: 20).
 set -uo pipefail
-once=${1:-no} rate=${SWARM_MESH_RATE:-500} hosts=${SWARM_MESH_HOSTS:-3} executor=docker
+once=${1:-no} rate=${SWARM_MESH_RATE:-500} hosts=${SWARM_MESH_HOSTS:-3} max=${SWARM_MESH_REPLICAS:-20} executor=docker
 root=$(cd "$(dirname "$0")/.." && pwd)
 . "$root/eng/need.sh"
 help_if_requested "$@"
@@ -37,6 +38,16 @@ stop_load() {
   return $code
 }
 
+# finish_load WHEN: stops the load, and stops the script unless all requests succeeded.
+finish_load() {
+  stop_load
+  case $? in
+    0) ;;
+    3) die "this machine is too slow for $rate connections per second. Set SWARM_MESH_RATE to a smaller number" ;;
+    *) die "requests failed $1" ;;
+  esac
+}
+
 # carries RATE: checks whether the hosts respond to all requests for some seconds, each within a quarter of the limit. Slower responses show that requests
 # already wait for a processor, so that any other work delays them more.
 carries() {
@@ -44,6 +55,8 @@ carries() {
   sleep 10
   stop_load
 }
+
+no_containers() { for n in $(seq "$hosts"); do [ -z "$(container_of "$n" web)" ] || return 1; done; }
 
 look_up() { # NAME: finds the address of a name in a container
   address=$(in_container 1 "$(container_of 1 web)" nslookup "$1" | awk '/^Name:/ { named = 1 } named && /^Address/ { sub(/^[^:]*: */, ""); print $1; exit }')
@@ -88,15 +101,22 @@ if [ "$rate" = half ]; then
   rate=$((rate / 2))
 fi
 
-say "Update the service, with $rate new connections per second to all hosts"
-start_load "$rate"
-attend service update web --env VERSION=2 --wait --wait-timeout "${limit}s" || die "the service was not updated"
-stop_load
-case $? in
-  0) ;;
-  3) die "this machine is too slow for $rate connections per second. Set SWARM_MESH_RATE to a smaller number" ;;
-  *) die "requests failed during the update" ;;
-esac
+say "Update the service and let it scale up to $max replicas, with $rate new connections per second to all hosts"
+# Each connection stays open for a second. With this target, these connections need a few more replicas than the maximum.
+SWARM_MESH_HOLD=1 start_load "$rate"
+attend service update web --env VERSION=2 --replicas "0..$max" --scale-on "connections=$(awk -v r="$rate" -v m="$max" 'BEGIN { print 0.8 * r / m }')" \
+  --scale-window 5s --wait --wait-timeout "${limit}s" || die "the service was not updated"
+eventually "$max replicas run" replicas "$max/$max"
+finish_load "while the service was updated and scaled"
+
+say "Pause the load until no task runs"
+eventually "the service has no replicas" replicas 0/0
+eventually "the tasks have stopped" no_containers
+
+say "The load returns. Its connections wait while a task starts"
+SWARM_MESH_LIMIT=$limit start_load "$rate"
+finish_load "while the service started"
+ctl service why web
 
 if [ "$once" = yes ]; then
   say "All steps succeeded. Stopping the cluster"

@@ -10,7 +10,10 @@ public sealed class MeshTourTests
     public async Task Tour_OfThreeHostsOnce_NamesAndPortsWork_AndNoRequestFailsDuringTheUpdate()
     {
         // Other tests run at the same time. So the load is lower than in the demonstration, and responses can take longer.
-        var environment = new Dictionary<string, string> { ["SWARM_MESH_RATE"] = "50", ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}" };
+        var environment = new Dictionary<string, string>
+        {
+            ["SWARM_MESH_RATE"] = "50", ["SWARM_MESH_REPLICAS"] = "7", ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}",
+        };
 
         ToolResult tour = await Tool.RunLongProgramAsync(
             Path.Combine(Tool.Root, "run.sh"), environment, "--mesh", "--once", "--no-compile");
@@ -20,5 +23,6 @@ public sealed class MeshTourTests
         Assert.Contains("web has the address 10.", tour.Output, StringComparison.Ordinal);
         Assert.Contains("No problems found.", tour.Output, StringComparison.Ordinal);
         Assert.Matches(@"[1-9]\d* requests, 0 failed", tour.Output);
+        Assert.Matches(@"The load returns.*\n +[1-9]\d* requests, 0 failed", tour.Output);
     }
 }

@@ -11,7 +11,7 @@ namespace MeshLoad;
 /// a request. Each request must get a complete page within 2 s, or within SWARM_MESH_LIMIT seconds. Prints "running" after the first
 /// page, and the results at the end. The file SWARM_MESH_LOG receives a line for each failed request: seconds since 1970, IP:PORT,
 /// reason. Exit codes: 0 = all requests succeeded, 1 = a request failed, 2 = wrong arguments, 3 = this machine could not send enough
-/// requests.
+/// requests. Each connection stays open for SWARM_MESH_HOLD seconds after its page (default: 0).
 /// </summary>
 internal static class MeshClient
 {
@@ -26,8 +26,7 @@ internal static class MeshClient
             return 2;
         }
 
-        var limit = TimeSpan.FromSeconds(
-            double.TryParse(Environment.GetEnvironmentVariable("SWARM_MESH_LIMIT"), CultureInfo.InvariantCulture, out double set) ? set : 2);
+        TimeSpan limit = GetTime("SWARM_MESH_LIMIT", 2), hold = GetTime("SWARM_MESH_HOLD", 0);
         using var end = new CancellationTokenSource();
         void Stop(PosixSignalContext context)
         {
@@ -49,7 +48,7 @@ internal static class MeshClient
                 long due = (long)(watch.Elapsed.TotalSeconds * rate);
                 for (; started < due && !end.IsCancellationRequested; started++)
                 {
-                    results.Add(PageRequest.SendAsync(servers[started % servers.Length], limit));
+                    results.Add(PageRequest.SendAsync(servers[started % servers.Length], limit, hold));
                 }
 
                 await timer.WaitForNextTickAsync(CancellationToken.None);
@@ -61,4 +60,7 @@ internal static class MeshClient
         results.Print(seconds);
         return results.Failed > 0 ? 1 : started < seconds * rate * MinShare ? 3 : 0;
     }
+
+    private static TimeSpan GetTime(string variable, double seconds) => TimeSpan.FromSeconds(
+        double.TryParse(Environment.GetEnvironmentVariable(variable), CultureInfo.InvariantCulture, out double set) ? set : seconds);
 }

@@ -19,7 +19,11 @@ internal static class PageRequest
     private const int MaxPageBytes = 8 * 1024;
     private static readonly byte[] Request = "GET / HTTP/1.0\r\nHost: web\r\n\r\n"u8.ToArray();
 
-    public static async Task<PageResult> SendAsync(IPEndPoint server, TimeSpan maxTime)
+    /// <summary>Requests the page.</summary>
+    /// <param name="server">The server.</param>
+    /// <param name="maxTime">The time in which the page must be complete.</param>
+    /// <param name="hold">How long the connection stays open after the page.</param>
+    public static async Task<PageResult> SendAsync(IPEndPoint server, TimeSpan maxTime, TimeSpan hold = default)
     {
         long start = Stopwatch.GetTimestamp();
         string step = "connection";
@@ -38,7 +42,9 @@ internal static class PageRequest
                 read = await socket.ReceiveAsync(page.AsMemory(length), limit.Token);
             }
 
-            return new PageResult(FindProblem(page.AsSpan(0, length), server), Stopwatch.GetElapsedTime(start));
+            var result = new PageResult(FindProblem(page.AsSpan(0, length), server), Stopwatch.GetElapsedTime(start));
+            await Task.Delay(hold, CancellationToken.None);
+            return result;
         }
         catch (OperationCanceledException)
         {

@@ -11,6 +11,7 @@ internal sealed class Results(TextWriter? log)
     private readonly ConcurrentDictionary<Task, bool> _running = new();
     private readonly ConcurrentDictionary<string, int> _errors = new();
     private readonly Lock _gate = new();
+    private Task<PageResult>? _first;
     private TimeSpan _slowest;
     private long _succeeded;
 
@@ -20,6 +21,7 @@ internal sealed class Results(TextWriter? log)
     /// <summary>Adds a request in progress.</summary>
     public void Add(Task<PageResult> request)
     {
+        _first ??= request;
         Task counted = CountAsync(request);
         if (!counted.IsCompleted)
         {
@@ -36,9 +38,11 @@ internal sealed class Results(TextWriter? log)
     public void Print(double seconds)
     {
         long all = _succeeded + Failed;
+        TimeSpan first = _first is { IsCompletedSuccessfully: true } ? _first.Result.Duration : default;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{all} requests, {Failed} failed, slowest {_slowest.TotalMilliseconds:0} ms, {all / seconds:0} new connections per second"));
+            $"{all} requests, {Failed} failed, slowest {_slowest.TotalMilliseconds:0} ms, {all / seconds:0} new connections per second, "
+            + $"the first took {first.TotalMilliseconds:0} ms"));
         foreach ((string error, int count) in _errors.OrderByDescending(static e => e.Value).Take(20))
         {
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{count} x {error}"));

@@ -24,7 +24,7 @@ namespace Swarm.Networking.Agent;
 /// networks, all other tasks still run. The node then does not report the driver <c>overlay</c>, so it gets no tasks that need it.</para>
 /// <para>Tasks keep their connections when the program stops. The next object with the same options continues with them.</para>
 /// </remarks>
-internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
+internal sealed class NodeNetworks : INodeNetworks, ITrafficSource, IAsyncDisposable
 {
     private readonly ILogger _logger;
     private readonly HostSupport _support;
@@ -93,6 +93,12 @@ internal sealed class NodeNetworks : INodeNetworks, IAsyncDisposable
     }
 
     public void WatchDescription(Action onChanged) => _machine?.Ports.Watch(onChanged);
+
+    public void WatchClients(Action onClientWaiting) => _machine?.Traffic.WatchClients(onClientWaiting);
+
+    public async Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(
+        IReadOnlyList<ScaledService> services, CancellationToken cancellationToken) =>
+        _machine is null ? [] : await _machine.Traffic.MeasureAsync(services, cancellationToken);
 
     public Task ConfigureAsync(Node node, CancellationToken cancellationToken = default)
     {

@@ -51,6 +51,7 @@ internal static class NetworkItems
             return null;
         }
 
+        item.ScalesToZero = ScalingSettings.Find(spec) is { Min: 0 };
         item.Ports.AddRange((service.Endpoint?.Ports ?? [])
             .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress && p.PublishedPort != 0)
             .Select(port => ToPublishedPort(port, PublishOptions.Get(spec.Annotations, port))));

@@ -89,10 +89,23 @@ public sealed class NetworkItemsTests
         NetworkService item = Read(NetworkItems.Create(service))!.Service;
         Assert.Equal(["a", "ingress"], item.VirtualAddresses.Select(static a => a.NetworkId));
         Assert.Equal("shop", item.Stack);
+        Assert.False(item.ScalesToZero);
         Assert.Equal(["www"], item.VirtualAddresses[0].Aliases);
         Assert.Equal([NetworkSamples.AddressOf("a", "web")], item.VirtualAddresses[0].Addresses);
         Assert.Equal(
             new PublishedServicePort { Port = port, IsLocal = true, HostAddress = "192.0.2.1" }, Assert.Single(item.Ports));
+    }
+
+    [Theory]
+    [InlineData("0..5", true)]
+    [InlineData("1..5", false)]
+    public void Service_WithARangeOfReplicas_LetsClientsWaitIfTheMinimumIsZero(string range, bool expected)
+    {
+        Service service = NetworkSamples.Service("web", "a");
+        service.Spec.Replicated = new ReplicatedService();
+        service.Spec.Annotations.Labels[ScalingSettings.ReplicasLabel] = range;
+
+        Assert.Equal(expected, Read(NetworkItems.Create(service))!.Service.ScalesToZero);
     }
 
     [Fact]

@@ -46,6 +46,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
             OnApplied = () => Ports.Report(_networking.UnpublishedPorts),
             ClearFormer = support.Former!.Clear,
         };
+        Traffic = new BalancerTraffic(_state, _worker, _networking, time);
         DockerPlugin? plugin = options.HasDockerPlugin ? new(options, loggers.CreateLogger<DockerPlugin>(), TimeProvider.System) : null;
         Containers = new ContainerHost(options, _state, _worker, _records.GetLinks, plugin, logger);
         _engines = ForeignEndpoints.Create(
@@ -64,6 +65,9 @@ internal sealed class MachineNetworks : IAsyncDisposable
 
     /// <summary>Connects single tasks.</summary>
     public TaskConnections Tasks { get; }
+
+    /// <summary>Counts the clients of services that scale.</summary>
+    public BalancerTraffic Traffic { get; }
 
     /// <summary>Tells users which published ports do not work.</summary>
     public UnpublishedPortLabels Ports { get; } = new();

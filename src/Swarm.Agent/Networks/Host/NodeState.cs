@@ -58,6 +58,13 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
     /// <summary>The parts of the desired state that could not be applied, with the reasons.</summary>
     public IReadOnlyList<string> Problems => Read(() => _desired.Problems);
 
+    /// <summary>Whether the kernel can have networks of an earlier run, and the node does not know enough to change them.</summary>
+    public bool IsKernelUnknown => Read(() => _hasKernelState && _empty is null && !CanApply);
+
+    // Without keys, encrypted networks would lose their tunnels. After a restart, the keys arrive with the first session.
+    private bool CanApply => IsStarted && IsKnown
+        && (_hasKeys || !_content.Networks.Any(static n => n.Network.GetOption(NetworkObjects.EncryptedOption) is not null));
+
     private bool IsKnown => _content.IsKnown && _settings.NodeId.Length > 0 && !_settings.Address.Equals(IPAddress.None);
 
     /// <summary>Creates the desired state.</summary>
@@ -74,10 +81,7 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
                 return _hasKernelState ? _empty : null;
             }
 
-            // Without keys, encrypted networks would lose their tunnels. After a restart, the keys arrive with the first session.
-            bool isKnown = IsStarted && IsKnown
-                && (_hasKeys || !_content.Networks.Any(static n => n.Network.GetOption(NetworkObjects.EncryptedOption) is not null));
-            HostNetworks? desired = isKnown ? _desired.Create(_content, _settings, _tasks.Values, _containers.Values) : null;
+            HostNetworks? desired = CanApply ? _desired.Create(_content, _settings, _tasks.Values, _containers.Values) : null;
             _hasKernelState |= desired is { Networks.Count: > 0 };
             return _hasKernelState ? desired : null;
         }
@@ -302,6 +306,15 @@ internal sealed class NodeState(NodeNetworksOptions options, TimeProvider time)
         lock (_gate)
         {
             _settings = _settings with { StoppingTasks = _settings.StoppingTasks.Add(taskId) };
+        }
+    }
+
+    /// <summary>Sets the services whose new clients must wait, because the services will stop.</summary>
+    public void SetClosed(IEnumerable<string> serviceIds)
+    {
+        lock (_gate)
+        {
+            _settings = _settings with { ClosedServices = [.. serviceIds] };
         }
     }
 

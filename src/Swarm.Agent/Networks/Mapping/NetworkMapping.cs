@@ -32,6 +32,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     // The headers of a packet in the tunnel: Ethernet, IPv4, UDP and VXLAN.
     private const int TunnelHeaders = 50;
     private const int MaxNameLength = 200;
+    private const int MaxIdLength = 50;
     private const int MinMtu = 1280;
     private const int MaxMtu = 65485;
 
@@ -193,6 +194,9 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
             // A service can be removed and created again with the same name. For a moment, both can exist.
             string name = IsDnsName(service.Name) && names.Add(service.Name) ? service.Name : service.Id;
+
+            // The id becomes a part of rules.
+            bool isOnDemand = service.ScalesToZero && service.Id.Length is > 0 and <= MaxIdLength && service.Id.All(char.IsAsciiLetterOrDigit);
             services.Add(new OverlayService(
                 name,
                 claims.Claim($"service {service.Id}", Parse(at.Addresses)),
@@ -200,6 +204,9 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             {
                 Aliases = [.. at.Aliases.Where(IsDnsName).Distinct(StringComparer.OrdinalIgnoreCase)],
                 Group = service.Stack,
+                Id = service.Id,
+                IsOnDemand = isOnDemand,
+                IsClosed = isOnDemand && settings.ClosedServices.Contains(service.Id),
             });
         }
 

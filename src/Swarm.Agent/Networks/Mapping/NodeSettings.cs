@@ -24,6 +24,9 @@ internal sealed record NodeSettings(string NodeId, string Owner, IPAddress Addre
     /// <summary>The tasks of this node that stop. They get no new connections from this node, also before the managers know it.</summary>
     public ImmutableHashSet<string> StoppingTasks { get; init; } = [];
 
+    /// <summary>The services that will stop because they have no clients. New clients wait, also while tasks are ready.</summary>
+    public ImmutableHashSet<string> ClosedServices { get; init; } = [];
+
     /// <summary>The DNS servers for names outside the networks.</summary>
     public IReadOnlyList<IPEndPoint> DnsServers { get; init; } = [];
 }
