@@ -10,7 +10,7 @@ namespace Swarm.Core;
 /// know the label keep it. Immutable and thread-safe.
 /// </summary>
 /// <param name="IsLocal">
-/// Whether a node forwards connections only to its own tasks. These tasks receive the address of the client. Default: false.
+/// Whether a node forwards connections only to its own tasks. Default: false.
 /// </param>
 /// <param name="HostAddress">
 /// The address of the host on which the port is published. Default: null, which means all addresses. 0.0.0.0 and :: become null.
@@ -22,9 +22,16 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
 
     private const string Local = "local";
     private const string Address = "address=";
+    private const string Translated = "keep-address=false";
 
     /// <summary>Gets the address of the host on which the port is published. Null for all addresses.</summary>
     public IPAddress? HostAddress { get; init => field = WithoutAny(value); } = WithoutAny(HostAddress);
+
+    /// <summary>
+    /// Gets whether tasks see the addresses of the clients, where the nodes support this. If it is false, tasks see an address of the network
+    /// for published ports. Default: true.
+    /// </summary>
+    public bool KeepsAddress { get; init; } = true;
 
     /// <summary>Gets the name of the label for a port. All publications of the same target port share their options.</summary>
     /// <param name="port">The port.</param>
@@ -40,7 +47,7 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
     public static PublishOptions Get(Annotations? service, PortConfig port) =>
         service is not null && service.Labels.TryGetValue(LabelOf(port), out string? text) ? TryParse(text) ?? new PublishOptions() : new PublishOptions();
 
-    /// <summary>Parses the value of a label: <c>local</c>, <c>address=IP</c>, or both, separated by a comma.</summary>
+    /// <summary>Parses the value of a label: <c>local</c>, <c>address=IP</c> and <c>keep-address=false</c>, separated by commas.</summary>
     /// <param name="text">The value.</param>
     /// <returns>The options. Null if the value is invalid.</returns>
     internal static PublishOptions? TryParse(string text)
@@ -51,6 +58,10 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
             if (part == Local)
             {
                 options = options with { IsLocal = true };
+            }
+            else if (part is Translated or "keep-address=true")
+            {
+                options = options with { KeepsAddress = part != Translated };
             }
             else if (part.StartsWith(Address, StringComparison.Ordinal) && IPAddress.TryParse(part[Address.Length..], out IPAddress? address))
             {
@@ -67,8 +78,9 @@ public sealed record PublishOptions(bool IsLocal = false, IPAddress? HostAddress
 
     /// <summary>Creates the value of the label.</summary>
     /// <returns>The value. Empty for the defaults, which need no label.</returns>
-    public override string ToString() =>
-        string.Join(',', ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress]).Where(static p => p.Length > 0));
+    public override string ToString() => string.Join(
+        ',',
+        ((string[])[IsLocal ? Local : "", HostAddress is null ? "" : Address + HostAddress, KeepsAddress ? "" : Translated]).Where(static p => p.Length > 0));
 
     private static IPAddress? WithoutAny(IPAddress? address) =>
         address is null || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address;

@@ -26,6 +26,7 @@ public sealed class TextRulesTests
         [TextRules.PublishRange.Id] = static () => PublishText.Parse("30000-30002:80-81"),
         [TextRules.PublishAddress.Id] = static () => PublishText.Parse("web:30000:80"),
         [TextRules.PublishLocal.Id] = static () => PublishText.Parse("target=80,mode=host,local=true"),
+        [TextRules.PublishKeepAddress.Id] = static () => PublishText.Parse("target=80,mode=host,keep-address=false"),
         [TextRules.NetworkForm.Id] = static () => NetworkText.Parse("alias=db"),
         [TextRules.Subnet.Id] = static () => NetworkText.ParseSubnet("10.5.0.0"),
         [TextRules.Address.Id] = static () => NetworkText.ParseAddress("router"),
@@ -54,7 +55,10 @@ public sealed class TextRulesTests
     };
 
     private static readonly SpecRule[] _rules =
-        [.. typeof(TextRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => (SpecRule)f.GetValue(null)!)];
+    [
+        .. typeof(TextRules).GetFields(BindingFlags.Public | BindingFlags.Static).Select(static f => (SpecRule)f.GetValue(null)!),
+        TextRules.PublishRange, TextRules.PublishLocal, TextRules.PublishKeepAddress,
+    ];
 
     public static TheoryData<string> Ids => [.. _rules.Select(static r => r.Id)];
 

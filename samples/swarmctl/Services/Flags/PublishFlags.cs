@@ -13,7 +13,7 @@ internal sealed class PublishFlags
 {
     private const string Format =
         "[ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], such as 30000:80; add ,local=true to use only tasks of the same node; "
-        + "or published=30000,target=80,mode=host";
+        + "add ,keep-address=false to hide the addresses of clients; or published=30000,target=80,mode=host";
 
     private readonly Option<PortConfig[]> _ports = Flag.Many(
         "--ports",

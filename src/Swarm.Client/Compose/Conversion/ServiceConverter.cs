@@ -47,7 +47,7 @@ internal static class ServiceConverter
     {
         IEnumerable<(ComposePosition At, PortPublication Port)> ports = service.List("ports")
             .Cast<ComposeMap>()
-            .Select(static p => (p.At, ConvertPort(p)))
+            .Select(p => (p.At, ConvertPort(p, spec.Annotations)))
             .OrderBy(static p => p.Item2.Port.PublishedPort)
             .ThenBy(static p => p.Item2.Port.TargetPort)
             .ThenBy(static p => p.Item2.Port.Protocol.ToString(), StringComparer.Ordinal)
@@ -58,7 +58,7 @@ internal static class ServiceConverter
         }
     }
 
-    private static PortPublication ConvertPort(ComposeMap port)
+    private static PortPublication ConvertPort(ComposeMap port, Annotations service)
     {
         var config = new PortConfig
         {
@@ -69,6 +69,9 @@ internal static class ServiceConverter
             PublishMode = port.Parse("mode", PortText.ReadMode, PortConfig.Types.PublishMode.Ingress),
         };
         IPAddress? address = port.Parse<IPAddress?>("host_ip", NetworkText.ParseAddress, null);
-        return new PortPublication(config, new PublishOptions(HostAddress: address));
+
+        // Compose has no keys for the other options, so users set the label themselves.
+        PublishOptions options = PublishOptions.Get(service, config);
+        return new PortPublication(config, options with { HostAddress = address ?? options.HostAddress });
     }
 }

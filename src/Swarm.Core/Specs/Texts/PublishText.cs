@@ -11,7 +11,7 @@ namespace Swarm.Specs;
 /// <remarks>
 /// <para>The short format is <c>[ADDRESS:][PUBLISHED:]TARGET[/PROTOCOL]</c>, for example <c>30000:80</c> or <c>10.0.0.5:30053:53/udp</c>.
 /// Ports can be ranges, for example <c>30000-30002:80-82</c>. More fields can follow, for example <c>30000:80,local=true</c>.</para>
-/// <para>The long format consists of fields: <c>published=30000,target=80,protocol=tcp,mode=ingress,local=true,address=10.0.0.5</c>.</para>
+/// <para>The long format consists of fields: <c>published=30000,target=80,protocol=tcp,mode=ingress,local=true,address=10.0.0.5,keep-address=false</c>.</para>
 /// </remarks>
 public static class PublishText
 {
@@ -39,6 +39,7 @@ public static class PublishText
 
         TextRules.PublishForm.Require(fields.Target.Length > 0);
         TextRules.PublishLocal.Require(!fields.Options.IsLocal || fields.Port.PublishMode == PublishMode.Ingress);
+        TextRules.PublishKeepAddress.Require(fields.Options.KeepsAddress || fields.Port.PublishMode == PublishMode.Ingress);
         return Expand(fields);
     }
 
@@ -95,6 +96,10 @@ public static class PublishText
             case "local":
                 TextRules.TrueOrFalse.Require(value is "" or "true" or "false", key);
                 fields.Options = fields.Options with { IsLocal = value != "false" };
+                break;
+            case "keep-address":
+                TextRules.TrueOrFalse.Require(value is "" or "true" or "false", key);
+                fields.Options = fields.Options with { KeepsAddress = value != "false" };
                 break;
             case "address":
                 TextRules.PublishAddress.Require(IPAddress.TryParse(value.Trim('[', ']'), out IPAddress? address), value);

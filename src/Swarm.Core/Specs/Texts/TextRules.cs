@@ -61,7 +61,7 @@ public static class TextRules
         "use [ADDRESS:]PUBLISHED:TARGET[/PROTOCOL], such as 30000:80, or published=30000,target=80,protocol=tcp,mode=ingress,local=true");
 
     /// <summary>A range of published ports has as many ports as the range of target ports. Arguments: the two ranges.</summary>
-    public static readonly SpecRule PublishRange = new(
+    internal static readonly SpecRule PublishRange = new(
         "text-publish-range", InvalidArgument, "the ranges {0} and {1} have different lengths");
 
     /// <summary>A port is published on an IP address of the nodes. Arguments: the text.</summary>
@@ -69,16 +69,22 @@ public static class TextRules
         "text-publish-address", InvalidArgument, "{0} is not an IP address, such as in 10.0.0.5:30000:80");
 
     /// <summary>Only a port that all nodes publish can be limited to the tasks of the same node.</summary>
-    public static readonly SpecRule PublishLocal = new(
+    internal static readonly SpecRule PublishLocal = new(
         "text-publish-local",
         InvalidArgument,
         "local=true works only with mode=ingress: with mode=host, each node uses only its own tasks");
 
-    /// <summary>All publications of a port of the tasks have the same address and the same value of "local". Arguments: the port.</summary>
+    /// <summary>Only a port that all nodes publish can translate the addresses of clients.</summary>
+    internal static readonly SpecRule PublishKeepAddress = new(
+        "text-publish-keep-address",
+        InvalidArgument,
+        "keep-address=false works only with mode=ingress: with mode=host, tasks always see the address of the client");
+
+    /// <summary>All publications of a port of the tasks have the same options. Arguments: the port.</summary>
     internal static readonly SpecRule PublishOptionsShared = new(
         "text-publish-options-shared",
         InvalidArgument,
-        "port {0} of the tasks is published more than once: use the same address and the same value of local for each of them");
+        "port {0} of the tasks is published more than once: use the same address and the same values of local and keep-address for each of them");
 
     /// <summary>The formats of networks.</summary>
     public static readonly SpecRule NetworkForm = new(

@@ -99,5 +99,5 @@ public static partial class SpecRules
     public static readonly SpecRule PublishLabel = new(
         "publish-label",
         InvalidArgument,
-        "label {0}={1} is not valid: use local, address=IP, or both separated by a comma");
+        "label {0}={1} is not valid: use local, address=IP or keep-address=false, or several of them separated by commas");
 }
