@@ -15,12 +15,15 @@ public sealed record NftTable(NftFamily Family, string Name, IReadOnlyList<NftCh
     /// <summary>Sets, maps and other declarations before the chains, in the format of <c>nft</c>. Default: "".</summary>
     public string Declarations { get; init; } = "";
 
+    /// <summary>Whether the table processes all frames at single links (<c>netdev</c>). <see cref="Family"/> is then ignored.</summary>
+    internal bool IsForFrames { get; init; }
+
     /// <summary>The family and name in the format of <c>nft</c>.</summary>
-    internal string QualifiedName => $"{(Family switch { NftFamily.IPv4 => "ip", NftFamily.IPv6 => "ip6", _ => "inet" })} {CheckName(Name)}";
+    internal string QualifiedName =>
+        $"{(Family switch { _ when IsForFrames => "netdev", NftFamily.IPv4 => "ip", NftFamily.IPv6 => "ip6", _ => "inet" })} {CheckName(Name)}";
 
     /// <summary>The chains without their rules, in the format that <c>nft</c> prints.</summary>
-    internal string ChainHeaders => string.Concat(Chains.Select(static c => c.Hook is { } hook
-        ? $"chain {c.Name} {{type {hook.Type} hook {hook.Name} priority {hook.Priority}; policy accept;" : $"chain {c.Name} {{"));
+    internal string ChainHeaders => string.Concat(Chains.Select(static c => $"chain {c.Name} {{{c.Hook?.Text}"));
 
     /// <summary>Creates a script that replaces the table in one step.</summary>
     /// <param name="keepChains">
@@ -39,7 +42,7 @@ public sealed record NftTable(NftFamily Family, string Name, IReadOnlyList<NftCh
             script.Append(CultureInfo.InvariantCulture, $"chain {CheckName(chain.Name)} {{\n");
             if (chain.Hook is { } hook)
             {
-                script.Append(CultureInfo.InvariantCulture, $"type {hook.Type} hook {hook.Name} priority {hook.Priority}; policy accept;\n");
+                script.Append(hook.Text).Append('\n');
             }
 
             foreach (string rule in chain.Rules)

@@ -33,6 +33,7 @@ public sealed class HostNetworking : IAsyncDisposable
     private readonly IpForwardSetting _forwarding;
     private readonly TaskDnsServers? _dnsServers;
     private readonly BalancerDnsServers? _balancerDnsServers;
+    private readonly Lazy<string> _clientAddressProblem;
     private HostNetworks? _desired;
     private bool _isDisposed;
 
@@ -58,6 +59,7 @@ public sealed class HostNetworking : IAsyncDisposable
         IptablesBackend? ownRules = Capabilities.HasNftables && Balancer != BalancerKind.Iptables ? null : Capabilities.Iptables;
         _namespaces = new ManagedNamespaces(hasIpvs, Capabilities.Iptables, ownRules, _options.DrainTime);
         _plan = new OverlayPlan(hasIpvs, _options.IdleTimeout);
+        _clientAddressProblem = new(() => ownRules is null && ClientAddressRules.AreSupported(hasIpvs) ? "" : "needs nftables and Linux 5.17 or later");
         _ports = new PortReservations(_namespaces.Host);
         _forwarding = new IpForwardSetting(_namespaces);
         _encryption = new HostEncryption(_namespaces.Host, Capabilities.HasNftables, Capabilities.Iptables);
@@ -73,6 +75,9 @@ public sealed class HostNetworking : IAsyncDisposable
 
     /// <summary>The balancer in use.</summary>
     public BalancerKind Balancer { get; }
+
+    /// <summary>The reason why this host translates the addresses of all clients. Empty if it can keep them. The first call tries the rules.</summary>
+    internal string ClientAddressProblem => _clientAddressProblem.Value;
 
     /// <summary>The published ports that do not work on this host now. Empty before the first call of <see cref="Apply"/>.</summary>
     internal IReadOnlyList<UnpublishedPort> UnpublishedPorts => _ports.Unpublished;
@@ -92,8 +97,8 @@ public sealed class HostNetworking : IAsyncDisposable
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             ThrowIfOtherOwner(desired);
             bool isFirst = _desired is null;
-            _desired = desired;
-            return Reconcile(desired, isFirst);
+            _desired = WithoutUnsupported(desired);
+            return Reconcile(_desired, isFirst);
         }
     }
 
@@ -119,7 +124,7 @@ public sealed class HostNetworking : IAsyncDisposable
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
             ThrowIfOtherOwner(desired);
-            IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(desired, _dnsServers, _forwarding.Check(desired));
+            IReadOnlyList<NamespacePlan> plans = _plan.CreatePlans(WithoutUnsupported(desired), _dnsServers, _forwarding.Check(desired));
             IEnumerable<string> leftovers = ManagedNamespaces.GetObsolete(desired.Owner, OverlayPlan.NamespacesOf(desired));
             var steps = new List<string>(leftovers.Select(static l => $"{l}: remove the namespace"));
             foreach (NamespacePlan plan in plans)
@@ -240,6 +245,11 @@ public sealed class HostNetworking : IAsyncDisposable
             }
         }
     }
+
+    private HostNetworks WithoutUnsupported(HostNetworks desired) =>
+        desired.Networks.Any(static n => n.KeptAddresses is not null) && ClientAddressProblem.Length > 0
+            ? desired with { Networks = [.. desired.Networks.Select(static n => n.KeptAddresses is null ? n : n with { KeptAddresses = null })] }
+            : desired;
 
     private void ThrowIfOtherOwner(HostNetworks desired)
     {

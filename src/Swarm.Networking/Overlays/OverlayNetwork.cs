@@ -76,6 +76,12 @@ public sealed record OverlayNetwork(string Name, uint Id, IReadOnlyList<IPNetwor
     /// <summary>The ports of this host that lead to services.</summary>
     public IReadOnlyList<PublishedPort> Ports { get; init; } = [];
 
+    /// <summary>
+    /// The settings with which tasks on all hosts see the addresses of the clients of <see cref="Ports"/>. Null if they see the balancer's
+    /// address. Ignored on a host with a <see cref="HostNetworking.ClientAddressProblem"/>.
+    /// </summary>
+    internal KeptAddresses? KeptAddresses { get; init; }
+
     /// <summary>Whether the network has a pair of links to the host.</summary>
     internal bool IsLinkedToHost => HasUplink || Ports.Count > 0;
 

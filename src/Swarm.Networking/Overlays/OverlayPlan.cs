@@ -41,6 +41,9 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     /// <summary>Gets the name of a network's link to the host.</summary>
     public static string UplinkOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"up{network.Id}");
 
+    /// <summary>Gets the name of a network's tunnel.</summary>
+    public static string TunnelOf(OverlayNetwork network) => string.Create(CultureInfo.InvariantCulture, $"vx{network.Id}");
+
     /// <summary>
     /// Gets the name of a network's namespace. It depends on no other network: a network can be created again while containers still use the
     /// former one with the same name.
@@ -157,6 +160,7 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
     private IEnumerable<KernelEntry[]> SandboxParts(HostPlan host, HostNetworks desired, OverlayNetwork network)
     {
         yield return [.. Links(desired, network), .. host.Connect(network), .. SandboxRules.CreateEntries(network, hasIpvs, host), .. Settings(network)];
+        yield return [.. ClientAddressRules.RedirectFrames(network)];
         foreach (OverlayService service in network.Services)
         {
             yield return (network.IsDirectReturn ? _direct : _translated).GetValue(service, s => [.. ServiceEntries(s, network.IsDirectReturn)]);
@@ -227,7 +231,7 @@ internal sealed class OverlayPlan(bool hasIpvs, TimeSpan idleTimeout = default)
             yield break;
         }
 
-        string tunnel = $"vx{network.Id}";
+        string tunnel = TunnelOf(network);
         var definition = new VxlanLink(network.Id)
         {
             Port = desired.TunnelPort,

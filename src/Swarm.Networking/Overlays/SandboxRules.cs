@@ -9,7 +9,7 @@ namespace Swarm.Networking.Overlays;
 /// <summary>
 /// Computes the packet filter rules for the namespace of a network. With IPVS, the rules mark the packets that IPVS must balance. Without
 /// IPVS, the rules balance connections themselves. In both cases, the source address becomes the balancer's address, so that replies come
-/// back to this host. Does no I/O.
+/// back to this host. <see cref="ClientAddressRules"/> has the exception for published ports. Does no I/O.
 /// </summary>
 internal static class SandboxRules
 {
@@ -26,7 +26,8 @@ internal static class SandboxRules
                 ? [.. PublishedPortForwarding.MarkForIpvs(network), .. Mark(network, family)]
                 : [.. PublishedPortForwarding.BalanceWithRules(network, family), .. Balance(network, family)];
             IEnumerable<PacketRule> drop = hasIpvs ? DropUnmarked(network, balancer) : DropUnbalanced(balance);
-            PacketRule[] rules = [.. CaptureDns(network, balancer), .. balance, .. drop, .. TranslateSources(network, balancer, hasIpvs)];
+            PacketRule[] sources = [.. TranslateSources(network, balancer, hasIpvs, host), .. ClientAddressRules.MarkReplies(network, balancer, hasIpvs)];
+            PacketRule[] rules = [.. CaptureDns(network, balancer), .. balance, .. drop, .. sources];
             yield return new RulesEntry(family == AddressFamily.InterNetworkV6, rules);
             foreach (KernelEntry entry in hasIpvs ? PublishedPortForwarding.BalanceWithIpvs(network, family, host) : [])
             {
@@ -96,25 +97,34 @@ internal static class SandboxRules
         },
     ];
 
-    private static IEnumerable<PacketRule> TranslateSources(OverlayNetwork network, IPAddress balancer, bool hasIpvs)
+    private static IEnumerable<PacketRule> TranslateSources(OverlayNetwork network, IPAddress balancer, bool hasIpvs, HostPlan host)
     {
         var toTask = new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(balancer)) { Destination = network.SubnetOf(balancer) };
-        if (hasIpvs)
+        foreach (PublishedPort port in network.Ports.Where(static p => p.IsTranslated))
         {
-            yield return toTask with { Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false) };
-            if (!network.IsDirectReturn)
-            {
-                yield return toTask with { Mark = (0, AboveKinds, true) };
-            }
+            yield return toTask with { Mark = (PublishedPortForwarding.MarkOf(port), uint.MaxValue, false) };
         }
-        else
+
+        if (!hasIpvs)
         {
             yield return toTask with
             {
                 Action = new PacketAction.Accept(),
                 Mark = (PublishedPortForwarding.LocalMark, PublishedPortForwarding.MarkKinds, false),
             };
-            yield return toTask with { IsTranslated = true };
+        }
+
+        PacketRule balanced = hasIpvs
+            ? toTask with { Mark = (PublishedPortForwarding.MeshMark, PublishedPortForwarding.MarkKinds, false) }
+            : toTask with { IsTranslated = true };
+        foreach (PacketRule rule in ClientAddressRules.Limit(balanced, network, balancer, host))
+        {
+            yield return rule;
+        }
+
+        if (hasIpvs && !network.IsDirectReturn)
+        {
+            yield return toTask with { Mark = (0, AboveKinds, true) };
         }
 
         yield return new PacketRule(PacketHook.TranslateLeaving, new PacketAction.TranslateSource(null)) { Out = OverlayPlan.UplinkOf(network) };

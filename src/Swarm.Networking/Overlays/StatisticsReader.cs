@@ -36,7 +36,9 @@ internal static class StatisticsReader
     {
         var counts = new Dictionary<IPAddress, (long, long)>();
         using ConntrackClient client = kernel.Namespace.Run(static () => new ConntrackClient());
-        foreach (TrackedConnection connection in client.GetConnections())
+
+        // Connections that another host has balanced only pass this namespace. That host counts them.
+        foreach (TrackedConnection connection in client.GetConnections().Where(static c => !c.Reply.Source.Equals(c.Original.Destination)))
         {
             (long active, long all) = counts.GetValueOrDefault(connection.Reply.Source.Address);
             counts[connection.Reply.Source.Address] = (active + ((connection.Status & ConntrackStatus.Assured) != 0 ? 1 : 0), all + 1);

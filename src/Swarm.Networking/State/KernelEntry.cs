@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Net;
 using System.Net.NetworkInformation;
+using Swarm.Networking.Firewall;
 using Swarm.Networking.Ipvs;
 using Swarm.Networking.Links;
 
@@ -224,4 +225,26 @@ internal sealed record RulesEntry(bool IsIPv6, IReadOnlyList<PacketRule> Rules) 
     public static RulesEntry Unknown(bool isIPv6) => new(isIPv6, [new PacketRule(PacketHook.Input, new PacketAction.SetMark(uint.MaxValue))]);
 
     public override string ToString() => $"{(Equals(Unknown(IsIPv6)) ? "other" : Rules.Count)} rules for IPv{(IsIPv6 ? 6 : 4)}";
+}
+
+/// <summary>All rules of one owner for frames at single links. They need nftables.</summary>
+/// <param name="Chains">The chains. The hook of each chain has a link.</param>
+/// <param name="Links">The names of all links that the chains use.</param>
+internal sealed record FrameRulesEntry(IReadOnlyList<NftChain> Chains, IReadOnlyList<string> Links) : KernelEntry
+{
+    /// <summary>Represents rules in the kernel that do not match the desired rules.</summary>
+    public static FrameRulesEntry Unknown { get; } = new([], []);
+
+    public override object Key => nameof(FrameRulesEntry);
+
+    public override int Order => 7;
+
+    public NftTable ToTable(string name) => new(NftFamily.Both, name, Chains) { IsForFrames = true };
+
+    public bool Equals(FrameRulesEntry? other) => other is not null && Chains.Select(static c => c.Hook).SequenceEqual(other.Chains.Select(static c => c.Hook))
+        && Chains.SelectMany(static c => c.Rules).SequenceEqual(other.Chains.SelectMany(static c => c.Rules));
+
+    public override int GetHashCode() => Chains.Count;
+
+    public override string ToString() => $"{(Chains.Count == 0 ? "other" : Chains.Sum(static c => c.Rules.Count))} rules for frames";
 }

@@ -18,6 +18,7 @@ internal sealed class NamespaceKernel : IDisposable
     private readonly NetworkNamespace _namespace;
     private readonly LinkClient _links;
     private readonly NamespaceRules _rules;
+    private readonly FrameRules _frames;
     private readonly bool _hasIpvs;
     private readonly bool _isHost;
     private IpvsClient? _ipvs;
@@ -35,6 +36,7 @@ internal sealed class NamespaceKernel : IDisposable
         Group = BitConverter.ToInt32(SHA256.HashData(Encoding.UTF8.GetBytes(owner))) & int.MaxValue;
         _links = ns.Run(static () => new LinkClient());
         _rules = new NamespaceRules(ns, owner, backend);
+        _frames = new FrameRules(ns, owner);
     }
 
     public NetworkNamespace Namespace => _namespace;
@@ -82,7 +84,7 @@ internal sealed class NamespaceKernel : IDisposable
         steps.Remove([.. changes.Where(static c => c.After is null)]);
         IReadOnlyList<LinkEntry> missing = steps.Create([.. changes.Where(static c => c.After is not null)]);
         steps.ApplyIpvs(changes);
-        foreach (KernelChange change in changes.Where(static c => c.Entry is RulesEntry or SettingEntry or IpvsTimeoutEntry))
+        foreach (KernelChange change in changes.Where(static c => c.Entry is RulesEntry or FrameRulesEntry or SettingEntry or IpvsTimeoutEntry))
         {
             Try(failures, () => Set(change));
         }
@@ -157,6 +159,10 @@ internal sealed class NamespaceKernel : IDisposable
         {
             _rules.Remove(gone.IsIPv6);
         }
+        else if (change.Entry is FrameRulesEntry)
+        {
+            _frames.Apply(change.After as FrameRulesEntry);
+        }
         else if (change.After is SettingEntry setting)
         {
             _namespace.Run(() => NamespaceSettings.Write(setting, _isHost));
@@ -206,6 +212,11 @@ internal sealed class NamespaceKernel : IDisposable
         }
 
         ReadIpvs(entries);
+        if (_frames.Read(desired.OfType<FrameRulesEntry>().FirstOrDefault(), all) is { } frames)
+        {
+            entries.Add(frames);
+        }
+
         foreach (bool isIPv6 in (ReadOnlySpan<bool>)[false, true])
         {
             // To read rules, a tool must be started, which takes longer than everything else here. Rules in the namespace of a task are

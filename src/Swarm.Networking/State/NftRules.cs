@@ -13,11 +13,13 @@ internal static class NftRules
 {
     private static readonly (PacketHook Hook, string Name, NftHook Place)[] Hooks =
     [
+        (PacketHook.BeforeTracking, "before-tracking", new NftHook("filter", "prerouting", -300)),
         (PacketHook.MarkArriving, "mark-arriving", new NftHook("filter", "prerouting", -150)),
         (PacketHook.MarkInput, "mark-input", new NftHook("filter", "input", -150)),
         (PacketHook.TranslateArriving, "translate-arriving", new NftHook("nat", "prerouting", -100)),
         (PacketHook.TranslateLocal, "translate-own", new NftHook("nat", "output", -100)),
         (PacketHook.TranslateLocalFirst, "translate-own-first", new NftHook("nat", "output", -101)),
+        (PacketHook.Leaving, "leaving", new NftHook("filter", "postrouting", -150)),
         (PacketHook.TranslateLeaving, "translate-leaving", new NftHook("nat", "postrouting", 100)),
         (PacketHook.Forward, "forward", new NftHook("filter", "forward", 0)),
         (PacketHook.ForwardLast, "forward-last", new NftHook("filter", "forward", 10)),
@@ -94,6 +96,7 @@ internal static class NftRules
         PacketAction.Accept => "accept",
         PacketAction.AcceptForwarded => string.Create(CultureInfo.InvariantCulture, $"meta mark set meta mark or {PacketAction.ForwardedMark} accept"),
         PacketAction.Drop => "drop",
+        PacketAction.Statement statement => statement.Text,
         PacketAction.SetMark mark => string.Create(CultureInfo.InvariantCulture, $"meta mark set {mark.Mark}"),
         PacketAction.TranslateSource { Address: null, Port: 0 } => "masquerade",
         PacketAction.TranslateSource from => $"snat to {Target(from.Address, from.Port)}",

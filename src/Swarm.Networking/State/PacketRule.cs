@@ -9,6 +9,9 @@ namespace Swarm.Networking.State;
 /// <summary>The point at which a packet filter rule processes packets.</summary>
 internal enum PacketHook
 {
+    /// <summary>Processes incoming packets before connection tracking (raw PREROUTING).</summary>
+    BeforeTracking,
+
     /// <summary>Marks incoming packets (mangle PREROUTING).</summary>
     MarkArriving,
 
@@ -23,6 +26,9 @@ internal enum PacketHook
 
     /// <summary>Translates the destination of packets from this namespace before the rules of other programs (nat OUTPUT).</summary>
     TranslateLocalFirst,
+
+    /// <summary>Changes outgoing packets after IPVS (mangle POSTROUTING). Only for nftables.</summary>
+    Leaving,
 
     /// <summary>Translates the source of outgoing packets (nat POSTROUTING).</summary>
     TranslateLeaving,
@@ -94,6 +100,9 @@ internal abstract record PacketAction
     public sealed record Drop : PacketAction;
 
     public sealed record SetMark(uint Mark) : PacketAction;
+
+    /// <summary>More matches and an action in the format of <c>nft</c>. Only nftables supports this.</summary>
+    public sealed record Statement(string Text) : PacketAction;
 
     /// <summary>Redirects the connection to one of several targets, according to their weights.</summary>
     /// <param name="Targets">The targets. Weights must be greater than 0. If the port is 0, the destination port does not change.</param>

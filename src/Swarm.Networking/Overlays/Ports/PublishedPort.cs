@@ -23,4 +23,7 @@ public sealed record PublishedPort(IpvsProtocol Protocol, ushort Port, string Se
     /// address, the port is not published until the host gets it.
     /// </summary>
     public IPAddress? HostAddress { get; init; }
+
+    /// <summary>Whether tasks always see the balancer's address, also with <see cref="IsLocal"/> or <see cref="OverlayNetwork.KeptAddresses"/>.</summary>
+    internal bool IsTranslated { get; init; }
 }

@@ -59,7 +59,7 @@ internal static class PublishedPortForwarding
             if (SandboxRules.RedirectTo(ServiceOf(network, port), family, port.TargetPort) is { } redirect)
             {
                 PacketRule mark = Mark(network, port);
-                if (port.IsLocal)
+                if (port.IsLocal || port.IsTranslated)
                 {
                     yield return mark;
                 }
