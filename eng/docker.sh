@@ -46,6 +46,7 @@ web_server() {
 # engine_image ENDPOINT NAME TAG DIR: builds the image in the empty directory DIR and imports it.
 # Its containers run until they receive a signal. The command `web` serves a page with the container's name on $PORT (default: 80). After a signal, it accepts
 # connections for $STOP_DELAY seconds (default: 0), and then completes its open requests. The image also gets the files in $SWARM_IMAGE_FILES.
+# With $CLIENT_PAGE, `web` also serves /cgi-bin/client, which shows the address of the client.
 engine_image() {
   local endpoint=$1 name=$2 tag=$3 dir=$4
   mkdir -p "$dir"/bin "$dir"/etc "$dir"/tmp "$dir"/www && chmod 1777 "$dir/tmp" && cp /bin/busybox "$dir/bin/busybox" || return 1
@@ -70,8 +71,14 @@ stop() {
 signal=TERM
 trap stop TERM INT
 mkdir -p /tmp/www && echo "container $(hostname)" >/tmp/www/index.html
+if [ -n "${CLIENT_PAGE:-}" ]; then
+  mkdir -p /tmp/www/cgi-bin
+  printf '%s\n' '#!/bin/sh' 'printf "Content-Type: text/plain\r\n\r\n%s saw %s\n" "$(/bin/hostname)" "$REMOTE_ADDR"' >/tmp/www/cgi-bin/client
+  chmod +x /tmp/www/cgi-bin/client
+fi
 if command -v lighttpd >/dev/null; then
   printf '%s\n' 'server.document-root = "/tmp/www"' "server.port = ${PORT:-80}" 'index-file.names = ( "index.html" )' >/tmp/lighttpd.conf
+  [ -z "${CLIENT_PAGE:-}" ] || printf '%s\n' 'server.modules += ( "mod_cgi" )' 'cgi.assign = ( "/client" => "" )' >>/tmp/lighttpd.conf
   signal=INT # lighttpd then completes its open requests
   lighttpd -D -f /tmp/lighttpd.conf >/dev/null 2>&1 &
 else

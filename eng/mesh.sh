@@ -45,6 +45,11 @@ carries() {
   stop_load
 }
 
+ask_replicas() { # SERVER: requests the client's address from each replica. A host selects the replicas in turn.
+  seen=$(curl -sf --max-time 60 -H 'Connection: close' "http://$1/cgi-bin/client?[1-$((2 * hosts))]" | sed -E 's/\[::ffff:(.*)\]/\1/' | sort -u)
+  [ "$(grep -c ' saw ' <<<"$seen")" -ge $((2 * hosts)) ]
+}
+
 look_up() { # NAME: finds the address of a name in a container
   address=$(in_container 1 "$(container_of 1 web)" nslookup "$1" | awk '/^Name:/ { named = 1 } named && /^Address/ { sub(/^[^:]*: */, ""); print $1; exit }')
   [ -n "$address" ]
@@ -64,7 +69,7 @@ say "Create a network, and a service with $((2 * hosts)) replicas that publishes
 ctl network create front --attachable || die "the network was not created"
 # A new container gets connections only after its health check succeeded. Without this check, it could get them before its server listens.
 attend service create --name web --image swarm-test:latest --no-resolve-image --args web --replicas $((2 * hosts)) --network front --publish 30000:80 \
-  --env STOP_DELAY=1 --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 3s --update-parallelism 2 \
+  --env STOP_DELAY=1 --env CLIENT_PAGE=1 --health-cmd 'wget -q -O /dev/null http://127.0.0.1/' --health-interval 3s --update-parallelism 2 \
   --wait --wait-timeout "${limit}s" || die "the service did not start"
 ctl task ls
 
@@ -72,6 +77,12 @@ say "Request the page from each host"
 for server in "${addresses[@]}"; do
   eventually "$server responds" curl -sf --max-time 60 "http://$server/"
   printf '   http://%s/  %s\n' "$server" "$(curl -sf --max-time 60 "http://$server/")"
+done
+
+say "Show which address each replica sees for the client $network.254"
+for server in "${addresses[@]}"; do
+  eventually "all replicas respond at $server" ask_replicas "$server"
+  sed "s|^|   http://$server/  container |" <<<"$seen"
 done
 
 say "Look up the name of the service in a container"

@@ -18,6 +18,7 @@ public sealed class MeshTourTests
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("All steps succeeded", tour.Output, StringComparison.Ordinal);
         Assert.Contains("web has the address 10.", tour.Output, StringComparison.Ordinal);
+        Assert.Equal(3 * 6, tour.Output.Split(" saw 198.18.0.254").Length - 1);
         Assert.Contains("No problems found.", tour.Output, StringComparison.Ordinal);
         Assert.Matches(@"[1-9]\d* requests, 0 failed", tour.Output);
     }

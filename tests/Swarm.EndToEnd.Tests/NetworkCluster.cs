@@ -89,10 +89,13 @@ public sealed class NetworkCluster : ICollectionFixture<NetworkCluster>, IAsyncL
     internal Task<ToolResult> CtlAsync(params string[] args) => Swarmctl.RunAsync(ControlSocket, args);
 
     /// <summary>Runs swarmctl as a program next to the clients, so that it reaches the hosts.</summary>
-    internal async Task<ToolResult> CtlFromOutsideAsync(params string[] args)
+    internal Task<ToolResult> CtlFromOutsideAsync(params string[] args) => RunFromOutsideAsync(Tool.Path("swarmctl"), args);
+
+    /// <summary>Runs a program next to the clients.</summary>
+    internal async Task<ToolResult> RunFromOutsideAsync(string path, params string[] args)
     {
         var environment = new Dictionary<string, string> { ["SWARM_SOCKET"] = ControlSocket };
-        await using NodeProcess program = NodeProcess.StartProgram(start => _switch.Run(start), Tool.Path("swarmctl"), environment, args);
+        await using NodeProcess program = NodeProcess.StartProgram(start => _switch.Run(start), path, environment, args);
         string output = await program.WaitForExitAsync();
         return new ToolResult(program.ExitCode, output, "");
     }

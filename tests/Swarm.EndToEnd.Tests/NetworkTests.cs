@@ -138,6 +138,24 @@ public sealed partial class NetworkTests(NetworkCluster cluster)
     }
 
     [Fact]
+    public async Task PageAboutTheClientAddress_DoesWhatItSays()
+    {
+        string directory = Directory.CreateDirectory(Path.Combine(cluster.Directory, "page")).FullName, file = Path.Combine(directory, "commands.sh");
+        string server = $"--runtime process --command {Tool.Replica} --args=--address --args 0.0.0.0 --args=--port --args 80 --running-when-listening";
+        string script = DocumentedPage.CreateScript(
+            "docs/client-address.md", directory, ("--image traefik/whoami", server), ("192.0.2.", "192.168.77."),
+            ("RemoteAddr: 198.51.100.10", $"client {NetworkCluster.ClientAddress}"), ("RemoteAddr: ", "client "),
+            ("curl http", $"curl --retry {TestLimits.HangSeconds} --retry-all-errors --retry-delay 1 http"));
+        await File.WriteAllTextAsync(file, script, TestContext.Current.CancellationToken);
+
+        ToolResult result = await cluster.RunFromOutsideAsync("bash", file);
+
+        Assert.True(result.ExitCode == 0, result.Output);
+        Assert.Contains("are translated for 8080/tcp of whoami, because keep-address=false is set.", result.Output, StringComparison.Ordinal);
+        await cluster.RemoveAsync("whoami");
+    }
+
+    [Fact]
     public async Task PortOnOneAddress_IsClosedAtTheOthers()
     {
         var options = new PublishOptions(HostAddress: IPAddress.Parse("192.168.77.2"));

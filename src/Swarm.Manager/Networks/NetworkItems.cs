@@ -81,6 +81,12 @@ internal static class NetworkItems
             Hostname = GetHostname(task, node),
         };
         item.Networks.AddRange(task.Networks.Where(HasAddresses).Select(a => ToAddresses(a, withAliases: !hasService)));
+        if (ClientAddresses.IsInIngress(task) && ClientAddresses.WhyTranslated(node).Length == 0 && ClientAddresses.WhyTranslated(task).Length == 0)
+        {
+            item.AcceptsClientAddresses = true;
+            item.OtherRanges.AddRange(ClientAddresses.GetOtherRanges(task).Select(static r => r.ToString()));
+        }
+
         return new NetworkItem(new NetworkChange { Task = item });
     }
 
@@ -145,6 +151,7 @@ internal static class NetworkItems
     {
         Port = port,
         IsLocal = options.IsLocal,
+        IsTranslated = !options.KeepsAddress,
         HostAddress = options.HostAddress?.ToString() ?? "",
     };
 }

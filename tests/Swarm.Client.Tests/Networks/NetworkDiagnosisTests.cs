@@ -312,6 +312,40 @@ public sealed class NetworkDiagnosisTests
         Assert.EndsWith("only TCP has connections: 30053/udp of web", Assert.Single(Diagnose(state, node => []).Notes), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", "these nodes cannot keep addresses: node-2 (an older version), node-3 (needs nftables), node-4 (a Docker Engine in swarm mode)")]
+    [InlineData("local", "these nodes cannot keep addresses: node-4 (a Docker Engine in swarm mode)")]
+    [InlineData("keep-address=false", "keep-address=false is set")]
+    public void Create_TranslatedAddresses_AreANoteWithTheReason(string options, string reason)
+    {
+        NetworkSnapshot state = Create(4);
+        state.Services[0].Spec.Annotations.Labels["swarm.ext.v1.publish.80-tcp"] = options;
+        state.Nodes[1].Description.Engine.Labels.Clear();
+        state.Nodes[2].Description.Engine.Labels[ClientAddresses.Label] = "needs nftables";
+        state.Nodes[3].Description.Engine = new EngineDescription { Plugins = { NetworkDrivers.Describe(NetworkObjects.Overlay) } };
+
+        NetworkReport report = NetworkDiagnosis.Create(state, [Front], [], []);
+
+        Assert.Empty(report.Problems);
+        Assert.Contains($"the addresses of clients are translated for 30000/tcp of web, because {reason}", report.Notes);
+    }
+
+    [Fact]
+    public void Create_TasksWithOtherRoutes_AreNotes()
+    {
+        NetworkSnapshot state = Create(1);
+        Api.Objects.Network lan = Front.Clone();
+        (lan.DriverState, lan.Ipam) = (new Driver { Name = "macvlan" }, new IPAMOptions { Configs = { new IPAMConfig { Subnet = "192.0.2.0/24" } } });
+        state.Tasks[0].Networks.Add([new Api.Objects.NetworkAttachment { Network = Ingress }, new Api.Objects.NetworkAttachment { Network = lan }]);
+
+        Assert.Equal(
+            [
+                "the addresses of clients are translated for 30000/tcp of web, because the network front has the driver macvlan",
+                "the addresses of clients in 192.0.2.0/24 are translated, because a network of the cluster has this range. node-1 is in it, too",
+            ],
+            NetworkDiagnosis.Create(state, [Front], [], []).Notes);
+    }
+
     private static string Lost(string address) => $"address {address} - no response";
 
     private static string EncryptedAddress(int node) => $"10.0.0.{10 + node}";

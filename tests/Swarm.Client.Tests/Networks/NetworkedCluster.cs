@@ -74,6 +74,7 @@ internal static class NetworkedCluster
         node.Status.Addr = $"192.0.2.{number}";
         node.Description.Engine = new EngineDescription
         {
+            Labels = { [ClientAddresses.Label] = ClientAddresses.Kept },
             Plugins =
             {
                 new PluginDescription { Type = "Network", Name = NetworkObjects.Overlay },

@@ -48,11 +48,24 @@ public sealed class PublishTextTests
     [InlineData("0-2:80-82")]
     [InlineData("30000:80/icmp")]
     [InlineData("30000:80,local=maybe")]
+    [InlineData("30000:80,keep-address=no")]
     [InlineData("30000:80,colour=red")]
     [InlineData("30000:80,target=81")]
     [InlineData("30000:80,")]
     public void Parse_OtherText_IsRejectedWithItsReason(string text) =>
         Assert.StartsWith("text-", Assert.Throws<SwarmException>(() => PublishText.Parse(text)).Reason, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("30000:80,keep-address=true", "")]
+    [InlineData("30000:80,keep-address=false", "keep-address=false")]
+    [InlineData("10.0.0.5:30000:80,keep-address=false,local=true", "local,address=10.0.0.5,keep-address=false")]
+    public void KeepAddress_IsInTheLabel_OnlyIfItIsFalse(string text, string label)
+    {
+        ServiceSpec spec = ServiceBuilder.Replicated("web").Image("nginx").Publish(text);
+
+        Assert.Equal(label, string.Concat(spec.Annotations.Labels.Values));
+        Assert.Equal(label.Length == 0, PublishOptions.Get(spec.Annotations, spec.Endpoint.Ports[0]).KeepsAddress);
+    }
 
     [Fact]
     public void Remove_Port_AlsoRemovesItsLabel()

@@ -96,6 +96,52 @@ public sealed class NetworkItemsTests
     }
 
     [Fact]
+    public void Service_WithKeepAddressFalse_HasATranslatedPort()
+    {
+        Service service = NetworkSamples.Service("web", "ingress");
+        service.Endpoint.Ports.Add(new PortConfig { TargetPort = 80, PublishedPort = 30000 });
+        service.Spec.Annotations.Labels["swarm.ext.v1.publish.80-tcp"] = "keep-address=false";
+
+        Assert.True(Assert.Single(Read(NetworkItems.Create(service))!.Service.Ports).IsTranslated);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("older node", false)]
+    [InlineData("older kernel", false)]
+    [InlineData("host port", false)]
+    [InlineData("macvlan", false)]
+    [InlineData("internal", false)]
+    public void Task_AcceptsClientAddresses_OnlyIfItsRepliesReturn(string obstacle, bool accepts)
+    {
+        var engine = new EngineDescription();
+        if (obstacle != "older node")
+        {
+            engine.Labels[ClientAddresses.Label] = obstacle == "older kernel" ? "needs Linux 5.17" : ClientAddresses.Kept;
+        }
+
+        var ingress = new Network { Id = "ingress", Spec = new NetworkSpec { Ingress = true, Internal = obstacle == "internal" } };
+        var other = new Network
+        {
+            Id = "other",
+            DriverState = new Driver { Name = obstacle == "macvlan" ? obstacle : "overlay" },
+            Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.0.1.0/24" } } },
+        };
+        var port = new PortConfig { PublishMode = obstacle == "host port" ? PortConfig.Types.PublishMode.Host : default };
+        var task = new ClusterTask
+        {
+            Id = "t1",
+            Status = new ClusterTaskStatus { State = TaskState.Running },
+            Endpoint = new Endpoint { Ports = { port } },
+            Networks = { new NetworkAttachment { Network = ingress, Addresses = { "10.0.0.5/24" } }, new NetworkAttachment { Network = other } },
+        };
+
+        NetworkTask item = Read(NetworkItems.Create(task, NetworkSamples.Node("n1").WithDescription(new NodeDescription { Engine = engine })))!.Task;
+
+        Assert.Equal((accepts, accepts ? "10.0.1.0/24" : ""), (item.AcceptsClientAddresses, string.Concat(item.OtherRanges)));
+    }
+
+    [Fact]
     public void Service_WithRoundRobin_HasItsNetworksWithoutAddresses()
     {
         Service service = NetworkSamples.Service("web");

@@ -81,6 +81,7 @@ internal sealed class MachineNetworks : IAsyncDisposable
     public void Describe(EngineDescription engine)
     {
         engine.Plugins.Add(NetworkDrivers.Describe(NetworkObjects.Overlay));
+        engine.Labels[ClientAddresses.Label] = _networking.ClientAddressProblem is { Length: > 0 } problem ? problem : ClientAddresses.Kept;
         IReadOnlyList<UnpublishedPort> ports = _networking.UnpublishedPorts;
         engine.Labels.Add(UnpublishedPortLabels.Create(ports));
 

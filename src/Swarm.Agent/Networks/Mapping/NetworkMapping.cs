@@ -108,6 +108,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         IReadOnlyList<IPAddress> balancer = claims.Claim("balancer", Balancer);
         AddTasks(claims);
         IReadOnlyList<OverlayService> services = CreateServices(claims);
+        int taskPeers = _peers.Count;
         foreach ((NetworkHost host, NetworkAddresses at) in OtherBalancers)
         {
             AddPeer(host.Id, claims.Claim($"node {host.Id}", Parse(at.Addresses)));
@@ -126,6 +127,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             Peers = _peers,
             Services = services,
             Names = CreateNames(services),
+            KeptAddresses = IsIngress && !IsInternal ? CreateKeptAddresses(_peers.Skip(taskPeers)) : null,
 
             // All services with published ports share this network. But a service must find only those that join one of its own networks.
             HasNames = !IsIngress,
@@ -251,6 +253,19 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         }
 
         return names;
+    }
+
+    // Tasks that still start are included, so that their rules exist before they get connections.
+    private KeptAddresses CreateKeptAddresses(IEnumerable<OverlayPeer> balancers)
+    {
+        HashSet<string> published = [.. Services.Where(static s => s.Service.Ports.Count > 0).Select(static s => s.Service.Id)];
+        var tasks = _named.Where(n => published.Contains(n.Task.ServiceId)).ToList();
+        IEnumerable<string> ranges = tasks.SelectMany(static t => t.Task.OtherRanges).Distinct().Order(StringComparer.Ordinal);
+        return new KeptAddresses([.. balancers.Select(static b => OverlayPlan.LinkAddressOf(b.Addresses))])
+        {
+            ExceptTasks = [.. tasks.Where(static t => !t.Task.AcceptsClientAddresses).SelectMany(static t => t.Addresses)],
+            ExceptClients = [.. ranges.Where(static r => IPNetwork.TryParse(r, out _)).Select(static r => IPNetwork.Parse(r))],
+        };
     }
 
     private int GetMtu()

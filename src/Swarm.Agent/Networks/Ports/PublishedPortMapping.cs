@@ -26,7 +26,7 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
             {
                 foreach (PublishedServicePort port in input.Services[i].Service.Ports)
                 {
-                    Add(ports, port.Port, network.Services[i].Name, port.IsLocal, port.HostAddress);
+                    Add(ports, port.Port, network.Services[i].Name, port.IsLocal, port.HostAddress, port.IsTranslated);
                 }
             }
         }
@@ -44,7 +44,7 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
         return ports;
     }
 
-    private void Add(List<PublishedPort> ports, PortConfig? port, string service, bool isLocal, string hostAddress)
+    private void Add(List<PublishedPort> ports, PortConfig? port, string service, bool isLocal, string hostAddress, bool isTranslated = false)
     {
         if (port is null || port.PublishedPort is 0 or > ushort.MaxValue || port.TargetPort is 0 or > ushort.MaxValue)
         {
@@ -72,6 +72,7 @@ internal sealed class PublishedPortMapping(ICollection<string> problems)
             ports.Add(new PublishedPort(protocol, (ushort)port.PublishedPort, service, (ushort)port.TargetPort)
             {
                 IsLocal = isLocal,
+                IsTranslated = isTranslated,
                 HostAddress = address is null || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any) ? null : address,
             });
         }

@@ -191,6 +191,26 @@ internal static class NetworkDiagnosis
         node.Description?.Engine?.Labels.TryGetValue(NetworkDrivers.ProblemLabel, out string? problem) == true
             ? problem.Split(". ")[0].TrimEnd('.') : "networks are not enabled there";
 
+    private static IEnumerable<string> FindTranslated(NetworkSnapshot state)
+    {
+        ILookup<string, ClusterTask> tasks = state.Tasks.ToLookup(static t => t.ServiceId);
+        IEnumerable<string> ofPorts =
+            from service in state.Services
+            from port in service.Endpoint?.Ports ?? []
+            group $"{port.PublishedPort}/{port.Protocol.ToString().ToLowerInvariant()} of {NetworkCheckPlan.NameOf(service)}"
+                by ClientAddressReports.WhyTranslated(service, port, state.Nodes, tasks[service.Id]) into names
+            where names.Key.Length > 0
+            select $"the addresses of clients are translated for {NameText.List([.. names])}, because {names.Key}";
+
+        // The clients are not known, but they are often in the same range as the nodes.
+        IEnumerable<string> ofRanges =
+            from range in state.RunningTasks.Where(ClientAddresses.IsInIngress).SelectMany(ClientAddresses.GetOtherRanges).Distinct()
+            let node = state.ReadyNodes.FirstOrDefault(n => IPAddress.TryParse(DataPath.GetAddress(n), out IPAddress? at) && range.Contains(at))
+            where node is not null
+            select $"the addresses of clients in {range} are translated, because a network of the cluster has this range. {NameText.Of(node)} is in it, too";
+        return ofPorts.Concat(ofRanges);
+    }
+
     private static List<string> FindUnchecked(NetworkSnapshot state, IReadOnlyList<Network> networks, bool hasSkipped)
     {
         var notes = new List<string>();
@@ -228,6 +248,7 @@ internal static class NetworkDiagnosis
             notes.Add($"these published ports were not checked, because only TCP has connections: {NameText.List(ports)}");
         }
 
+        notes.AddRange(FindTranslated(state));
         int addresses = state.GetAddresses(NetworkCheckPlan.IdsOf(state, networks)).Count;
         if (addresses > NetworkCheckPlan.MaxAddresses)
         {

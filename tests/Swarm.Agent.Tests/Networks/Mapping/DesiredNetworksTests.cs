@@ -126,6 +126,27 @@ public sealed class DesiredNetworksTests
     }
 
     [Fact]
+    public void ClientAddresses_AreKeptInIngress_ExceptForTasksThatDoNotAcceptThem()
+    {
+        NetworkChange[] items =
+        [
+            BackNetwork(), IngressNetwork(), NodeItem(1), NodeItem(2), NodeItem(3), WebService(), Web(3, 3, TaskState.Starting),
+            Web(2, 2, change: static t => t.MergeFrom(new NetworkTask { AcceptsClientAddresses = true, OtherRanges = { "10.0.1.0/24", "bad" } })),
+        ];
+        HostNetworks desired = Create(items, [Own]);
+
+        KeptAddresses kept = desired.Networks.Single(static n => n.Name == "ingress").KeptAddresses!;
+        Assert.Equal(["02420A0000CA", "02420A0000CB"], kept.Balancers.Select(static b => $"{b}"));
+        Assert.Equal([Ip("10.0.0.13")], kept.ExceptTasks);
+        Assert.Equal([IPNetwork.Parse("10.0.1.0/24")], kept.ExceptClients);
+        Assert.Null(desired.Networks.Single(static n => n.Name == "back").KeptAddresses);
+        Assert.Same(desired, Create(items, [Own]));
+
+        NetworkChange translated = WebService(static s => s.Ports[0].IsTranslated = true);
+        Assert.True(Assert.Single(Assert.Single(Create([IngressNetwork(), translated], []).Networks).Ports).IsTranslated);
+    }
+
+    [Fact]
     public void PortInHostMode_LeadsOnlyToItsTask()
     {
         var ports = new PortConfig { PublishMode = PortConfig.Types.PublishMode.Host, PublishedPort = 8081, TargetPort = 80 };
