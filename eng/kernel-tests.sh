@@ -18,6 +18,7 @@ kernel_options="64BIT CC_OPTIMIZE_FOR_SIZE BINFMT_ELF BINFMT_SCRIPT HOSTFS NULL_
   NF_TABLES NF_TABLES_INET NF_TABLES_NETDEV NFT_CT NFT_NAT NFT_MASQ NFT_NUMGEN NFT_REJECT NFT_XFRM NFT_FWD_NETDEV NFT_FIB_IPV4 NFT_FIB_IPV6 NFT_LIMIT
   NFT_LOG NETFILTER_NETLINK_LOG NETFILTER_XT_MATCH_STATISTIC NETFILTER_XT_MATCH_OWNER NETFILTER_XT_MATCH_IPRANGE IP_NF_MATCH_RPFILTER IP6_NF_MATCH_RPFILTER
   NETFILTER_XTABLES NETFILTER_XT_MARK NETFILTER_XT_CONNMARK NETFILTER_XT_NAT NETFILTER_XT_TARGET_MASQUERADE NETFILTER_XT_MATCH_ADDRTYPE
+  NETFILTER_XT_TARGET_NFLOG NETFILTER_XT_MATCH_LIMIT
   NETFILTER_XT_MATCH_COMMENT NETFILTER_XT_MATCH_CONNTRACK NETFILTER_XT_MATCH_IPVS NETFILTER_XT_MATCH_POLICY NETFILTER_XT_MATCH_U32
   IP_NF_IPTABLES IP_NF_FILTER IP_NF_NAT IP_NF_MANGLE IP_NF_RAW IP_NF_TARGET_REJECT
   IP6_NF_IPTABLES IP6_NF_FILTER IP6_NF_NAT IP6_NF_MANGLE IP6_NF_RAW IP6_NF_TARGET_REJECT
@@ -54,7 +55,7 @@ if [ "${1:-}" = --short ]; then
   shift
   # These tests start many programs, and this kernel has only one slow CPU. ./test.sh runs them on the machine's own kernel, where nftables balances.
   set -- -class- '*HistoryTests' -class- '*KilledProgramTests' -class- '*RepairTests' -class- '*DrainTests' -class- '*NetworkingDocumentTests' \
-    -class- '*TunnelAttackTests' -method- '*ClientAddressTests.KeptAddress_*' "$@"
+    -class- '*TunnelAttackTests' -method- '*ClientAddressTests.KeptAddress_*' -method- '*OnDemandTests.Clients_*' "$@"
 else
   dotnet build tests/Swarm.Kernel.Tests -c Release -v:q -nologo -clp:ErrorsOnly
 fi
