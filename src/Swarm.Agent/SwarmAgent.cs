@@ -38,6 +38,7 @@ public sealed class SwarmAgent : IAsyncDisposable
     private readonly StatusReporter _reporter;
     private readonly LogPublisher _logs;
     private readonly RequestFollower _requests;
+    private readonly LoadMeter _load;
     private readonly NodeDependencies _dependencies;
     private readonly NodeVolumes _volumes;
     private readonly ManagerPicker _managers;
@@ -134,10 +135,14 @@ public sealed class SwarmAgent : IAsyncDisposable
 
         // Copying large images must not delay the heartbeats.
         Mailbox imagesMailbox = executors.Any(static e => e.Images is not null) ? mailboxes.Create($"images-{options.NodeId}") : _mailbox;
+        var usage = new UsageReporter(options, () => _tasks.Running, _mailbox, _logger);
+        var metrics = options.Metrics.ToDictionary(static m => m.Name, m => (m, mailboxes.Create($"metric-{m.Name}-{options.NodeId}")));
+        _load = new LoadMeter(metrics, usage, () => _tasks.Running, _mailbox.Time);
         _requests = new RequestFollower(
             options,
             new ExecRunner(options, () => _tasks.Running, connector, _logger, _stopping.Token),
-            new UsageReporter(options, () => _tasks.Running, _mailbox, _logger),
+            usage,
+            new LoadReporter(options, _load, _mailbox, networksMailbox, _logger, _stopping.Token),
             new ImageRunner(executors, connector, imagesMailbox, _logger, _stopping.Token),
             _mailbox,
             _logger);
@@ -349,6 +354,7 @@ public sealed class SwarmAgent : IAsyncDisposable
                 case SessionOutput.NodeChanged changed:
                     agent._executors.NodeChanged(changed.Node);
                     agent._networks.NodeChanged(changed.Node);
+                    agent._load.IsManager = changed.Node.Role == NodeRole.Manager;
                     agent._observer.OnNodeChanged(changed.Node);
                     break;
                 case SessionOutput.ManagersChanged changed:

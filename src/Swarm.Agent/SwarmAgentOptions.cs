@@ -36,6 +36,12 @@ public sealed class SwarmAgentOptions
     /// <value>Default: null. Then the node rejects tasks that need networks of the cluster.</value>
     internal INodeNetworks? Networks { get; set; }
 
+    /// <summary>Gets the parts of the host program that send clients to tasks, such as a gateway. Called once, when the first service scales.</summary>
+    internal Func<IEnumerable<Core.ITrafficSource>> TrafficSources { get; set; } = static () => [];
+
+    /// <summary>The metrics of the host program on which services can scale. Their names must differ.</summary>
+    internal IReadOnlyList<Requests.ProgramMetric> Metrics { get; set; } = [];
+
     /// <summary>The storage plugins of this machine. The caller owns them, and disposes them after the agent.</summary>
     /// <value>Default: null. Then the node gets no tasks with cluster volumes.</value>
     internal IVolumePlugins? VolumePlugins { get; set; }

@@ -107,6 +107,8 @@ public static class SwarmServiceCollectionExtensions
             Agent = new SwarmAgentOptions
             {
                 Networks = services.GetService<INodeNetworks>(),
+                TrafficSources = services.GetServices<ITrafficSource>,
+                Metrics = [.. services.GetServices<Swarm.Agent.Requests.ProgramMetric>()],
                 VolumePlugins = volumePlugins,
 
                 // Storage plugins have another working directory.

@@ -9,12 +9,12 @@ namespace Swarm.Manager.ControlApi;
 
 /// <summary>
 /// The kinds of resources that only the managers write: clients, leases, former root certificates, earlier specs of services, moves of
-/// tasks, and requested runs of jobs. Users cannot change them with the control API, and backups do not contain them.
+/// tasks, requested runs of jobs, and decisions of scaling. Users cannot change them with the control API, and backups do not contain them.
 /// </summary>
 internal static class ReservedKinds
 {
     private static readonly string[] Kinds =
-        [ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind];
+        [ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind, ScalingRecords.Kind];
 
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
     /// <param name="kind">The kind. Upper and lower case do not matter.</param>

@@ -89,6 +89,7 @@ public sealed class SwarmManager : IAsyncDisposable
         _parts.Add(new NetworkKeyManager(Writer, issuer, Box("network-keys"), Log<NetworkKeyManager>()));
         var logBroker = _parts.Add(new LogBrokerService(Writer, options.LogBroker, Box("logs"), ids, Log<LogBrokerService>()));
         var requests = _parts.Add(new NodeRequestsService(Writer, options.NodeRequests, Box("node-requests"), ids, Log<NodeRequestsService>()));
+        var scaling = _parts.Add(new ScalingService(Writer, requests.SetScaledServices, Box("scaling"), Log<ScalingService>()));
         var watch = _parts.Add(new WatchService(Writer, Box("watch"), read: read));
         _networks = _parts.Add(new NetworksService(Writer, _dispatcher, options.NetworkStreams, Box("networks"), Log<NetworksService>()));
         _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
@@ -124,6 +125,7 @@ public sealed class SwarmManager : IAsyncDisposable
             Ext.NodeRequests.BindService(requests),
             Ext.Exec.BindService(new ExecService(requests)),
             Ext.Usage.BindService(new UsageService(requests)),
+            Ext.Scaling.BindService(scaling),
             Ext.Images.BindService(new ImagesService(requests)),
             Control.BindService(new ControlService(Writer, issuer, controlLimits, ManagerStatuses, read, external, time)).With(new TraceFilter(time)),
             ResourceAllocator.BindService(new ResourceAllocatorService(Writer, options.MaxNetworkAttachments)),

@@ -14,6 +14,7 @@ public sealed class WorkDocumentTests : IDisposable
     [InlineData("docs/background-work.md", "sends mails", "copy 3 sends mails")]
     [InlineData("docs/background-work.md", "LeaderTerm term", "creates invoices in term ")]
     [InlineData("docs/updates.md", "version: \"1.4.0\"", "hello from version 1.4.0")]
+    [InlineData("docs/scaling.md", "perReplica: 50", "copy 3 sends mails")]
     public async Task Example_DoesWhatThePageSays(string document, string words, string expected)
     {
         string printed = await DocumentedCode.RunAsync(

@@ -34,10 +34,25 @@ internal static class ScaleCommand
             {
                 await run.Client.Services.UpdateIfChangedAsync(service, spec => SetReplicas(spec, name, replicas), run.Cancellation);
                 await run.Output.WriteLineAsync($"{name} scaled to {replicas}");
+                await ReportEndAsync(run, service);
             }
 
             await wait.WaitAsync(run, [.. services.Select(static s => s.Id)]);
         });
+    }
+
+    /// <summary>Prints a note if a change has ended the automatic scaling of a service.</summary>
+    /// <param name="run">The run.</param>
+    /// <param name="before">The service before the change.</param>
+    /// <returns>Completes when the note is printed.</returns>
+    public static async Task ReportEndAsync(Invocation run, Service before)
+    {
+        if (ScalingFlags.FindRange(before.Spec) is { } range
+            && ScalingFlags.FindRange((await run.Client.Services.ResolveAsync(before.Id, run.Cancellation)).Spec) is null)
+        {
+            string name = before.Spec.Annotations.Name;
+            await run.Cli.Error.WriteLineAsync($"{name} no longer scales by itself. To start this again: swarmctl service update {name} --replicas {range}");
+        }
     }
 
     private static (string Name, ulong Replicas) Read(string text)

@@ -84,6 +84,7 @@ internal static class ServiceCommands
                     mapper.Apply(spec);
                     setImage(spec);
                 }, run.Cancellation);
+                await ScaleCommand.ReportEndAsync(run, service);
                 if (!hasChanged)
                 {
                     await run.Cli.Error.WriteLineAsync(
@@ -179,7 +180,7 @@ internal static class ServiceCommands
     private static TextTable Table(IReadOnlyList<Service> services, IEnumerable<ServiceStatus> statuses)
     {
         Dictionary<string, ServiceStatus> byId = statuses.ToDictionary(static s => s.ServiceId);
-        return TextTable.Of(
+        TextTable table = TextTable.Of(
                 services,
                 ("ID", static s => s.Id),
                 ("Name", ObjectNaming.GetName),
@@ -187,7 +188,10 @@ internal static class ServiceCommands
                 ("Replicas", s => ServiceFields.Replicas(s, byId.GetValueOrDefault(s.Id) ?? new ServiceStatus())))
             .AddColumn("Mode", services.Select(ModeOf), isShown: services.Any(static s => s.Spec?.ModeCase != ServiceSpec.ModeOneofCase.Replicated))
             .AddColumn("Ports", services.Select(PortsOf), isShown: services.Any(static s => PortsOf(s).Length > 0));
+        return services.Any(static s => RangeOf(s).Length > 0) ? table.AddColumn("Scaling", services.Select(RangeOf)) : table;
     }
+
+    private static string RangeOf(Service service) => ScalingFlags.FindRange(service.Spec) ?? "";
 
     private static string PortsOf(Service service) => string.Join(", ", (service.Endpoint?.Ports ?? []).Select(TaskFields.Port));
 

@@ -34,6 +34,7 @@ internal static class ServiceFields
         fields.Add("Name", service.Spec?.Annotations?.Name ?? "");
         fields.AddLabels("Labels", "  ", service.Spec?.Annotations?.Labels);
         fields.Add("Replicas", Replicas(service, status));
+        fields.AddIfSet("Scaling", ScalingFlags.Describe(service.Spec));
         fields.AddIfSet("Start After", string.Join(", ", StartOrder.GetServices(service.Spec?.Annotations)));
         JobFields.Add(fields, service, tasks, now);
         if (service.UpdateStatus is { } update && update.State != UpdateState.Unknown)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
 using Swarm.Client;
 
 namespace Swarm.Samples.Swarmctl;
@@ -13,6 +14,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
 {
     private const int MaxNodes = 10;
     private const int MaxNames = 5;
+    private const int MaxDecisions = 5;
 
     /// <summary>Converts the story of a service for JSON and templates.</summary>
     /// <param name="story">The story.</param>
@@ -27,7 +29,9 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         ("slots", Structs.List(story.Slots, ToStruct)),
         ("missingNodes", Structs.List(story.MissingNodes, ToStruct)),
         ("portProblems", Value.ForList([.. story.PortProblems.Select(Structs.Text)])),
-        ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])));
+        ("nodeProblems", Value.ForList([.. story.NodeProblems.Select(Structs.Text)])),
+        ("scalingProblem", Structs.Text(story.Scaling.Problem)),
+        ("scalingDecisions", Structs.List(story.Scaling.Decisions, ToStruct)));
 
     /// <summary>Converts the story of a slot for JSON and templates.</summary>
     /// <param name="story">The story.</param>
@@ -53,6 +57,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
             output.WriteLine($"Problem: {problem}.");
         }
 
+        WriteScaling(story.Scaling);
         foreach (IGrouping<string, SlotStory> group in story.Slots.GroupBy(KeyOf))
         {
             SlotStory[] slots = [.. group];
@@ -80,6 +85,27 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
         }
     }
 
+    /// <summary>Prints the problem and the last decisions of automatic scaling. Prints nothing if there are none.</summary>
+    /// <param name="scaling">What scaling has done.</param>
+    public void WriteScaling(ScalingStatus scaling)
+    {
+        if (scaling.Problem.Length > 0)
+        {
+            output.WriteLine($"Problem with scaling ({Human.Ago(scaling.ProblemSince, now)}): {scaling.Problem}.");
+        }
+
+        if (scaling.Decisions.Count > 0)
+        {
+            output.WriteLine();
+            output.WriteLine("The service scaled by itself:");
+        }
+
+        foreach (ScalingDecision decision in scaling.Decisions.TakeLast(all ? int.MaxValue : MaxDecisions))
+        {
+            output.WriteLine($"  {Human.Ago(decision.DecidedAt, now)}, from {decision.FromReplicas} to {decision.ToReplicas}: {decision.Reason}.");
+        }
+    }
+
     /// <summary>Prints the story of a slot.</summary>
     /// <param name="story">The story.</param>
     public void Write(SlotStory story)
@@ -101,6 +127,12 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
 
         WriteAdvice(story.Advice);
     }
+
+    private static Struct ToStruct(ScalingDecision decision) => Structs.Of(
+        ("time", Structs.Time(decision.DecidedAt?.ToDateTimeOffset())),
+        ("from", Value.ForNumber(decision.FromReplicas)),
+        ("to", Value.ForNumber(decision.ToReplicas)),
+        ("reason", Structs.Text(decision.Reason)));
 
     private static Struct ToStruct(NodeObstacle obstacle) => Structs.Of(
         ("node", Structs.Text(obstacle.Node)), ("reason", Structs.Text(Wire.Name(obstacle.Reason))), ("text", Structs.Text(obstacle.Text)));

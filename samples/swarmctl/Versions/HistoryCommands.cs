@@ -34,6 +34,10 @@ internal static class HistoryCommands
 
                 return table;
             });
+            if (!flags.Symbols.OfType<Option>().Any(run.Result.IsSet))
+            {
+                new StoryWriter(run.Output, run.Now, all: true).WriteScaling(history.Scaling);
+            }
         });
     }
 

@@ -13,7 +13,7 @@ namespace Swarm.Agent.Requests;
 /// each error. Runs only in the agent's mailbox.
 /// </summary>
 internal sealed partial class RequestFollower(
-    SwarmAgentOptions options, ExecRunner execs, UsageReporter usage, ImageRunner images, Mailbox mailbox, ILogger logger)
+    SwarmAgentOptions options, ExecRunner execs, UsageReporter usage, LoadReporter load, ImageRunner images, Mailbox mailbox, ILogger logger)
 {
     private const int MaxRetryFactor = 16;
 
@@ -22,6 +22,7 @@ internal sealed partial class RequestFollower(
 
     private async void FollowUntilClosed(SessionConnection connection, string manager)
     {
+        load.Connect(connection);
         var delay = new GrowingDelay(mailbox.Time, options.RetryDelay, MaxRetryFactor * options.RetryDelay);
         while (!connection.Closed.IsCancellationRequested)
         {
@@ -50,7 +51,7 @@ internal sealed partial class RequestFollower(
     private async Task ReadAsync(SessionConnection connection, string manager)
     {
         using AsyncServerStreamingCall<NodeRequest> call = connection.Requests.Follow(
-            new FollowNodeRequestsRequest(), cancellationToken: connection.Closed);
+            new FollowNodeRequestsRequest { HasScaledServices = load.HasServices }, cancellationToken: connection.Closed);
         while (await call.ResponseStream.MoveNext(connection.Closed))
         {
             NodeRequest request = call.ResponseStream.Current;
@@ -67,6 +68,9 @@ internal sealed partial class RequestFollower(
                     break;
                 case NodeRequest.RequestOneofCase.MeasureUsage:
                     usage.Stop();
+                    break;
+                case NodeRequest.RequestOneofCase.ScaledServices:
+                    load.SetServices(request.ScaledServices.Services);
                     break;
                 default:
                     // A newer manager can have more kinds of requests.

@@ -100,7 +100,8 @@ internal static class EventDescriber
     {
         if (!Equals(old.Spec, service.Spec))
         {
-            yield return ("update", "has a new spec");
+            bool hasScaled = Equals(old.SpecVersion, service.SpecVersion) && ScaledReplicas.FindRange(service.Spec) is not null;
+            yield return ("update", hasScaled ? $"has scaled from {old.Spec.Replicated?.Replicas} to {service.Spec.Replicated.Replicas}" : "has a new spec");
         }
 
         UpdateState state = service.UpdateStatus?.State ?? UpdateState.Unknown;

@@ -33,6 +33,9 @@ public sealed record ServiceStory(
     /// <summary>Gets the last runs of a job in words, newest first: at most 20 texts without the last full stop. Default: empty.</summary>
     public IReadOnlyList<string> Runs { get; internal init; } = [];
 
+    /// <summary>Gets the last decisions and the problem of automatic scaling. Only <see cref="ServiceOperations.ExplainAsync"/> reads them.</summary>
+    public Api.Ext.ScalingStatus Scaling { get; internal init; } = new();
+
     /// <summary>Creates the story of a service from the state of the cluster. Pure.</summary>
     /// <param name="service">The service.</param>
     /// <param name="tasks">

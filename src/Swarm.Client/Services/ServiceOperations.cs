@@ -267,7 +267,8 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
         IReadOnlyList<Service>? services = StartOrder.GetServices(service.Spec.Annotations).Count > 0
             ? await ListAsync(cancellationToken: cancellationToken)
             : null;
-        return ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+        ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
+        return ScaledReplicas.FindRange(service.Spec) is null ? story : story with { Scaling = (await ReadHistoryAsync(service, cancellationToken)).Scaling };
     }
 
     /// <summary>Finds the published ports of a service that do not work on some nodes, for example because another program uses them.</summary>
@@ -317,7 +318,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     {
         var request = new ListResourcesRequest
         {
-            Filters = new() { Kind = ServiceRevisions.Kind, NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id) } },
+            Filters = new() { NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id), ScalingRecords.GetName(service.Id) } },
         };
         ListResourcesResponse stored = await CallAsync(
             Control.ListResourcesAsync(request, cancellationToken: cancellationToken));

@@ -8,8 +8,9 @@ namespace Swarm.Client;
 /// <summary>The specs that a service has now and had before. Immutable and thread-safe.</summary>
 public sealed class ServiceHistory
 {
-    private ServiceHistory(Service service, IReadOnlyList<ServiceRevision> revisions)
+    private ServiceHistory(Service service, IReadOnlyList<ServiceRevision> revisions, ScalingStatus scaling)
     {
+        Scaling = scaling;
         Service = service;
         Revisions = revisions;
         Current = ServiceRevisions.FindCurrent(service, revisions)?.Number ?? 0;
@@ -31,19 +32,24 @@ public sealed class ServiceHistory
     /// </summary>
     public ulong Previous { get; }
 
+    /// <summary>Gets the last decisions and the problem of automatic scaling. Decisions are not revisions. Do not change them.</summary>
+    public ScalingStatus Scaling { get; }
+
     /// <summary>Reads the history from stored objects.</summary>
     /// <param name="service">The service.</param>
-    /// <param name="resources">The resources of the cluster. Only those with revisions of this service are used.</param>
+    /// <param name="resources">The resources of the cluster. Only those of this service are used.</param>
     /// <returns>The history.</returns>
     public static ServiceHistory Of(Service service, IEnumerable<Resource> resources)
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(resources);
-        IEnumerable<ServiceRevision> stored = resources
+        Resource[] all = [.. resources];
+        IEnumerable<ServiceRevision> stored = all
             .Where(r => r.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(r) == service.Id)
             .Select(ServiceRevisions.Read)
             .OfType<ServiceRevision>();
-        return new ServiceHistory(service, ServiceRevisions.Complete(service, stored));
+        ScalingStatus scaling = ScalingRecords.Read(Array.Find(all, r => ScalingRecords.GetServiceId(r) == service.Id));
+        return new ServiceHistory(service, ServiceRevisions.Complete(service, stored), scaling);
     }
 
     /// <summary>Finds a revision.</summary>

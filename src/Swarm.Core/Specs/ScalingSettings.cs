@@ -14,7 +14,7 @@ namespace Swarm.Core;
 internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsPage)
 {
     /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
-    public const string ReplicasLabel = "swarm.scale.replicas";
+    public const string ReplicasLabel = ScaledReplicas.RangeLabel;
 
     /// <summary>The label with the targets, such as "cpu=70%,connections=100,metric=queue:50". Default: "cpu=80%".</summary>
     public const string OnLabel = "swarm.scale.on";
@@ -25,11 +25,17 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
     /// <summary>The label with the address of a page in Prometheus's format.</summary>
     public const string PageLabel = "swarm.scale.metrics-page";
 
-    private const int MaxReplicas = 1_000_000;
     private const int MaxTargets = 8;
+    private const string GatewayLabelPrefix = "swarm.gateway.";
 
     /// <summary>Gets whether the nodes must count the connections to the service.</summary>
     public bool CountsConnections => Min == 0 || Targets.Any(static t => t.Source == ScalingTarget.Connections);
+
+    /// <summary>Gets whether each task has its own page with metrics. Otherwise a metric is the total of the service.</summary>
+    public bool HasPageInTasks => IsPageInTasks(MetricsPage);
+
+    /// <summary>Gets whether an address means a page of each task, such as ":9090/metrics" or "/metrics".</summary>
+    public static bool IsPageInTasks(string address) => address is [':' or '/', ..];
 
     /// <summary>Gets the settings of a service.</summary>
     /// <returns>The settings. Null if the service does not scale, or if an older manager has accepted invalid labels.</returns>
@@ -65,16 +71,43 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
         return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, PageLabel) ?? "");
     }
 
-    /// <summary>Parses a range such as "2..20".</summary>
-    /// <exception cref="SwarmException">InvalidArgument: the text is not a valid range.</exception>
-    public static (int Min, int Max) ParseRange(string text)
+    /// <summary>Validates the labels of a service, and checks that the service can scale with them.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the message says what to change.</exception>
+    public static void Validate(ServiceSpec spec)
     {
-        string[] parts = text.Split("..");
-        int? min = LabelValues.ParseNumber(parts[0], MaxReplicas);
-        int? max = parts.Length == 2 ? LabelValues.ParseNumber(parts[1], MaxReplicas) : null;
-        LabelValues.Require(min is not null && max > 0, $"the range of replicas is \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
+        if (Parse(spec) is not { } settings)
+        {
+            return;
+        }
+
+        string page = settings.MetricsPage;
+        LabelValues.Require(
+            page.Length == 0 || (Uri.TryCreate(settings.HasPageInTasks ? "http://task" + page : page, UriKind.Absolute, out Uri? url)
+                && url is { Scheme: "http" or "https", UserInfo: "" } && (!settings.HasPageInTasks || url.Host == "task") && page.Length <= 1000),
+            $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals");
+        LabelValues.Require(
+            spec.Task?.Resources is { Reservations.MemoryBytes: > 0 } or { Limits.MemoryBytes: > 0 }
+                || !settings.Targets.Any(static t => t is { Source: ScalingTarget.Memory, IsPercent: true }),
+            "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m");
+
+        // Otherwise the service would stop while it has clients, or would never start again.
+        bool hasAddress = spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Count > 0);
+        bool hasTotal = !settings.HasPageInTasks && settings.Targets.Any(static t => t.Metric is not null);
+        bool hasGateway = spec.Annotations.Labels.Keys.Any(static label => label.StartsWith(GatewayLabelPrefix, StringComparison.Ordinal));
+        LabelValues.Require(
+            settings.Min > 0 || hasAddress || hasTotal || hasGateway,
+            "nothing can start the service after it has scaled to 0: publish a port, add a network with a virtual address, or use a minimum of 1");
+        LabelValues.Require(
+            !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
+            "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target");
+    }
+
+    private static (int Min, int Max) ParseRange(string text)
+    {
+        (int min, int max) = ScaledReplicas.ParseRange(text) ?? default;
         LabelValues.Require(min <= max, $"the minimum of {min} replicas is above the maximum of {max}: write the smaller number first");
-        return (min.GetValueOrDefault(), max.GetValueOrDefault());
+        LabelValues.Require(max > 0, $"the range of replicas is \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
+        return (min, max);
     }
 
     private static ScalingTarget[] ParseTargets(string text)

@@ -25,7 +25,7 @@ public static class TaskStates
     /// </summary>
     /// <param name="task">The task.</param>
     /// <returns>True for an active task.</returns>
-    public static bool IsActive(this ClusterTask task) =>
+    internal static bool IsActive(this ClusterTask task) =>
         task.DesiredState <= TaskState.Complete && !task.ObservedState().IsTerminal() && !task.IsBeingReplaced();
 
     /// <summary>Gets the observed state of a task. Returns <see cref="TaskState.New"/> if no state was set.</summary>

@@ -81,13 +81,14 @@ internal static class ServiceRevisions
         service.PreviousSpec is { } previous ? Find(history, Redact(previous), service.PreviousSpecVersion?.Index ?? 0) : null;
 
     /// <summary>
-    /// Removes the parts of a spec that the history must not contain: the credentials for registries, and the trace of the call that wrote
-    /// the spec. With the trace, two equal specs would differ.
+    /// Removes the parts of a spec that the history must not contain: the credentials for registries, the trace of the call that wrote
+    /// the spec, and the number that scaling chose. With the last two, equal specs would differ.
     /// </summary>
     /// <param name="spec">The spec, or null.</param>
     /// <returns>The spec itself, or a copy.</returns>
     public static ServiceSpec? Redact(ServiceSpec? spec)
     {
+        spec = ScaledReplicas.WithoutChosen(spec);
         if (spec?.Task?.Container?.PullOptions is not null)
         {
             spec = spec.WithTask(spec.Task.WithContainer(spec.Task.Container.WithPullOptions(null)));

@@ -58,10 +58,17 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "swarm.cluster.tasks.crashing", () => OfManager(m => m.Writer.IsLeading ? CountCrashing(m.Writer.Committed) : null), "{task}",
             "Tasks in a crash loop: they were restarted at least 3 times in a row");
         meter.CreateObservableGauge(
+            "swarm.cluster.scaling.replicas", ScaledReplicasOfServices, "{task}", "Replicas that scaling chose, for each service that scales by itself");
+        meter.CreateObservableGauge(
             "swarm.cluster.problems", Problems, "{problem}", "Problems that an operator must solve, with the name of the node or the service");
         meter.CreateObservableGauge(
             "swarm.cluster.objects", () => OfState("kind", CountObjects), "{object}", "Stored objects by kind");
     }
+
+    private IEnumerable<Measurement<long>> ScaledReplicasOfServices() => manager() is { Writer.IsLeading: true } leader
+        ? leader.Writer.Committed.All<Service>().Where(static s => ScaledReplicas.FindRange(s.Spec) is not null)
+            .Select(s => new Measurement<long>((long)s.Spec.Replicated.Replicas, [.. node(), new("service", s.Spec.Annotations.Name)]))
+        : [];
 
     private IEnumerable<Measurement<long>> Problems() => manager() is { Writer.IsLeading: true } leader
         ? ClusterProblems.Find(leader.Writer.Committed, leader.ManagerStatuses.Members, time.GetUtcNow()).Select(p => new Measurement<long>(
@@ -135,6 +142,8 @@ internal static class ClusterProblems
             .Concat(managers.Where(static m => m.Reachability == RaftMemberStatus.Types.Reachability.Unreachable)
                 .Select(m => new ClusterProblem("manager-unreachable", state.Get<Node>(m.NodeId)?.Description?.Hostname ?? m.NodeId, "")))
             .Concat(state.All<Service>().SelectMany(OfService))
+            .Concat(state.All<Service>().Where(s => ScalingWrite.ReadStatus(state, s.Id).Problem.Length > 0)
+                .Select(static s => new ClusterProblem("scaling", "", s.Spec.Annotations.Name)))
             .Concat(state.All<ClusterTask>().SelectMany(task => OfTask(task, now)))
             .CountBy(static problem => problem)
             .GroupBy(static problem => problem.Key.Kind)

@@ -24,6 +24,7 @@ internal sealed class ServiceDeclaration
     /// </summary>
     public const string StartLabel = "swarm.ext.v1.declaration-start";
 
+    private readonly ServiceSpec _declared;
     private readonly ProgramVersion _version;
     private readonly string _digest;
 
@@ -32,7 +33,7 @@ internal sealed class ServiceDeclaration
     /// <param name="version">The version of the declaration.</param>
     public ServiceDeclaration(ServiceSpec spec, ProgramVersion version)
     {
-        _version = version;
+        (_declared, _version) = (spec.Clone(), version);
         Spec = spec.Clone();
         Spec.Annotations ??= new Annotations();
         if (Spec.Task is { RuntimeCase: TaskSpec.RuntimeOneofCase.Generic, Generic.Kind: RuntimePlugins.InProcess })
@@ -55,6 +56,10 @@ internal sealed class ServiceDeclaration
 
     /// <summary>Gets the label of a node whose program declares this service. Its value is the version.</summary>
     public string EngineLabel => ProgramLabels.ServicePrefix + Name;
+
+    /// <summary>Creates a declaration with the same version and a changed spec.</summary>
+    /// <param name="change">Creates the new spec from a copy of the spec that the program has declared.</param>
+    public ServiceDeclaration With(Func<ServiceSpec, ServiceSpec> change) => new(change(_declared.Clone()), _version);
 
     /// <summary>Compares the declaration with the service in the cluster.</summary>
     /// <param name="stored">The spec of the service with the same name.</param>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Hosting;
+using Swarm.Agent.Requests;
 using Swarm.Api;
 using Swarm.Core;
 using Swarm.Hosting;
@@ -12,6 +13,8 @@ namespace Microsoft.Extensions.DependencyInjection;
 /// <summary>Declares services for the cluster, and runs background services of the host program as their tasks.</summary>
 public static class SwarmBuilderWorkExtensions
 {
+    private const int DefaultMaxReplicas = 10;
+
     /// <summary>
     /// Runs copies of a background service in the cluster. The method declares a service, and registers the type as the work of its tasks.
     /// Each task gets a new object from dependency injection, in its own scope. Its constructor can request an
@@ -91,6 +94,63 @@ public static class SwarmBuilderWorkExtensions
         var declaration = new ServiceDeclaration(spec, parsed);
         builder.Services.AddSingleton(declaration);
         builder.Services.Configure<SwarmNodeOptions>(node => node.EngineLabels[declaration.EngineLabel] = declaration.Version);
+        return builder;
+    }
+
+    /// <summary>
+    /// Lets the service that was added last scale by itself, on a value of the program. The value is the total of the service, for example the
+    /// length of a queue that all copies share. The number of replicas of <see cref="AddWork"/> is the minimum, and can be 0.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="total">
+    /// Reads the value. Each host calls it every 5 seconds, also without a copy of the work. The highest value of all hosts counts. If no host
+    /// has a value, because the function throws or returns NaN, the service keeps its copies.
+    /// </param>
+    /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
+    /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
+    /// <returns>The builder.</returns>
+    /// <exception cref="InvalidOperationException">No service was added before.</exception>
+    /// <exception cref="SwarmException">A number is not valid, or the service is not replicated.</exception>
+    public static ISwarmBuilder ScaleOn(this ISwarmBuilder builder, Func<double> total, double perReplica, int? maxReplicas = null)
+    {
+        ArgumentNullException.ThrowIfNull(total);
+        return builder.ScaleOn((_, _) => Task.FromResult(total()), perReplica, maxReplicas);
+    }
+
+    /// <summary>
+    /// Lets the service that was added last scale by itself, on a value that the program reads with its services, for example from a database.
+    /// <see cref="ScaleOn(ISwarmBuilder, Func{double}, double, int?)"/> has the rules.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="total">Reads the value. It gets a new scope of the host's services, and has 4 seconds.</param>
+    /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
+    /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
+    /// <returns>The builder.</returns>
+    /// <exception cref="InvalidOperationException">No service was added before.</exception>
+    /// <exception cref="SwarmException">A number is not valid, or the service is not replicated.</exception>
+    public static ISwarmBuilder ScaleOn(
+        this ISwarmBuilder builder, Func<IServiceProvider, CancellationToken, Task<double>> total, double perReplica, int? maxReplicas = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        ArgumentNullException.ThrowIfNull(total);
+        ServiceDescriptor last = builder.Services.LastOrDefault(static s => s.ServiceType == typeof(ServiceDeclaration))
+            ?? throw new InvalidOperationException("ScaleOn has no service to scale. Call it directly after AddWork or DeclareService.");
+        string metric = "";
+        ServiceDeclaration changed = ((ServiceDeclaration)last.ImplementationInstance!).With(spec =>
+        {
+            string[] others = LabelValues.Find(spec.Annotations, ScalingSettings.OnLabel)?.Split(',') ?? [];
+            metric = others.Length == 0 ? spec.Annotations.Name : $"{spec.Annotations.Name}.{others.Length + 1}";
+            (int min, int max) = ScaledReplicas.FindRange(spec) ?? ((int)(spec.Replicated?.Replicas ?? 1), DefaultMaxReplicas);
+            ServiceBuilder service = new ServiceBuilder(spec).Replicas(min, maxReplicas ?? max)
+                .ScaleOn([.. others, FormattableString.Invariant($"{ScalingTarget.MetricPrefix}{metric}:{perReplica:0.#########}")]);
+            return Build(service, spec.Annotations.Name, nameof(ScaleOn));
+        });
+        builder.Services[builder.Services.IndexOf(last)] = ServiceDescriptor.Singleton(changed);
+        builder.Services.AddSingleton(services => new ProgramMetric(metric, async cancellationToken =>
+        {
+            await using AsyncServiceScope scope = services.CreateAsyncScope();
+            return await total(scope.ServiceProvider, cancellationToken);
+        }));
         return builder;
     }
 

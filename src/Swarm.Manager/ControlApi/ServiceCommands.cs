@@ -16,7 +16,7 @@ internal static class ServiceCommands
     public static string Create(IStoreTransaction tx, ServiceSpec spec)
     {
         RequestedObjects.RequireFreeName<Service>(tx, spec.Annotations.Name);
-        ServiceSpec resolved = ServiceReferences.Check(tx, spec, serviceId: "");
+        ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(spec, stored: null), serviceId: "");
         string id = tx.Ids.NewId();
         var service = new Service { Id = id, Spec = resolved, SpecVersion = new ObjectVersion { Index = tx.EntryIndex } };
         if (service.IsJob())
@@ -37,7 +37,7 @@ internal static class ServiceCommands
         ControlRules.ServiceRename.Require(
             string.Equals(spec.Annotations.Name, stored.Spec.Annotations.Name, StringComparison.Ordinal));
         ControlRules.ServiceModeFixed.Require(spec.ModeCase == stored.Spec.ModeCase);
-        ServiceSpec resolved = ServiceReferences.Check(tx, spec, stored.Id).Clone();
+        ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(spec, stored.Spec), stored.Id).Clone();
         SpecForm.Keep(resolved, stored.Spec);
 #pragma warning disable CS0612 // The field is deprecated on the wire, and this is the rule about it.
         ControlRules.ServiceNetworksMoved.Require(
@@ -86,7 +86,7 @@ internal static class ServiceCommands
 
     private static Service RollBack(IStoreTransaction tx, Service stored, ServiceSpec spec, ObjectVersion? version)
     {
-        Service updated = stored.WithSpec(ServiceReferences.Check(tx, spec, stored.Id));
+        Service updated = stored.WithSpec(ServiceReferences.Check(tx, ScaledReplicas.Resolve(spec, stored.Spec), stored.Id));
 
         // Keep the version of the earlier spec, as an automatic rollback does. Tasks that still use this spec are then up to date.
         updated.SpecVersion = version ?? new ObjectVersion { Index = tx.EntryIndex };

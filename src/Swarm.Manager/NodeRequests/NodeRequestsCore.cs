@@ -21,6 +21,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     private readonly Dictionary<long, RequestedNode> _nodeStreams = [];
     private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
     private IStoreReader? _view;
+    private ScaledServices? _scaled;
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
 
@@ -69,7 +70,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now) => _view = _view is null ? null : view;
 
     /// <summary>A node opened its stream. Closes an older stream of the same node.</summary>
-    public void Follow(long stream, string nodeId, DateTimeOffset now)
+    public void Follow(long stream, string nodeId, DateTimeOffset now, bool hasScaledServices = false)
     {
         if (_view is null)
         {
@@ -84,7 +85,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
                 before.Stream, new SwarmException(SwarmErrorCode.Aborted, "this node has opened a newer stream for requests"));
         }
 
-        var node = new RequestedNode(stream, nodeId) { IsUsageChanged = _usageReaders.Count > 0 };
+        var node = new RequestedNode(stream, nodeId) { IsUsageChanged = _usageReaders.Count > 0, Scaled = hasScaledServices ? null : new() };
         _nodes.Add(nodeId, node);
         _nodeStreams.Add(stream, node);
         foreach (ExecCall exec in _execs.Values.Where(e => e.NodeId == nodeId && e.State == ExecState.Pending))
@@ -94,6 +95,17 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         }
 
         Flush(node);
+    }
+
+    /// <summary>Sends the list of the services that scale to all nodes.</summary>
+    /// <param name="list">The list. Null if it is not known. Then the nodes keep their lists.</param>
+    public void SetScaledServices(ScaledServices? list)
+    {
+        _scaled = list;
+        foreach (RequestedNode node in _nodes.Values)
+        {
+            Flush(node);
+        }
     }
 
     /// <summary>Processes the request of a client to start a program.</summary>
@@ -216,7 +228,12 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     {
         while (!node.Busy)
         {
-            if (node.IsUsageChanged)
+            if (_scaled is not null && !_scaled.Equals(node.Scaled))
+            {
+                node.Scaled = _scaled;
+                Send(node, new NodeRequest { ScaledServices = _scaled });
+            }
+            else if (node.IsUsageChanged)
             {
                 node.IsUsageChanged = false;
                 var measure = new MeasureUsage
@@ -257,6 +274,9 @@ internal sealed class RequestedNode(long stream, string id)
 
     /// <summary>True if the node must start or stop its measurements.</summary>
     public bool IsUsageChanged { get; set; }
+
+    /// <summary>The list of the services that scale, as the node has it. Null if the list of the node is not known.</summary>
+    public ScaledServices? Scaled { get; set; }
 
     /// <summary>The ids of the programs that the node must start.</summary>
     public Queue<string> PendingExecs { get; } = new();

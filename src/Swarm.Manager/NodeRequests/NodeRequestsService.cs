@@ -45,7 +45,7 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
         FollowNodeRequestsRequest request, IServerStreamWriter<NodeRequest> responseStream, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return _reactor.ServeAsync(responseStream, (stream, now) => _core.Follow(stream, nodeId, now), context.CancellationToken);
+        return _reactor.ServeAsync(responseStream, (stream, now) => _core.Follow(stream, nodeId, now, request.HasScaledServices), context.CancellationToken);
     }
 
     public override Task ServeExec(
@@ -76,6 +76,8 @@ internal sealed partial class NodeRequestsService : NodeRequests.NodeRequestsBas
     }
 
     public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+
+    internal void SetScaledServices(ScaledServices? list) => _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetScaledServices(list)));
 
     internal Task ExecAsync(
         IAsyncStreamReader<ExecRequest> requests, IServerStreamWriter<ExecResponse> responses, ServerCallContext context)

@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.Orchestration.Slots;
+using Swarm.Orchestration.Updates;
 using Swarm.Orchestration.Work;
 using Swarm.Store;
 
@@ -44,6 +46,14 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         }
     }
 
+    // An update pauses because its new tasks fail. More of them would not help a service that scales up, so it gets tasks with the old spec.
+    // They need the same networks and ports, because the service has addresses only for its current spec.
+    private static ClusterTask? FindWorkingTask(Service service, IStoreReader head) =>
+        !UpdateRules.IsPaused(service) || ScaledReplicas.FindRange(service.Spec) is null ? null : head.TasksByService(service.Id).FirstOrDefault(task =>
+            task.DesiredState == TaskState.Running && task.ObservedState() == TaskState.Running
+            && TaskFreshness.IsDirty(task, service, head.Get<Node>(task.NodeId))
+            && task.Spec.Networks.Equals(service.Spec.Task.Networks) && Equals(task.Endpoint?.Spec ?? new(), service.Spec.Endpoint ?? new()));
+
     private static IEnumerable<Action<IStoreTransaction>> Balance(ServiceEntry entry, ulong desired, IStoreReader head)
     {
         string service = entry.Service.Id;
@@ -51,6 +61,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
         ulong slot = 0;
         if (taken < desired)
         {
+            ClusterTask? model = FindWorkingTask(entry.Service, head);
             slot = entry.FirstFreeSlot();
             for (; taken < desired; taken++, slot++)
             {
@@ -60,7 +71,7 @@ internal sealed class ReplicatedOrchestrator(OrchestrationOptions? options = nul
                 }
 
                 SlotKey key = SlotKey.Numbered(slot);
-                yield return tx => tx.CreateTask(service, key, TaskState.Running);
+                yield return tx => tx.CreateTask(service, key, TaskState.Running, model: model);
             }
 
             slot--;

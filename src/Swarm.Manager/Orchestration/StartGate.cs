@@ -66,6 +66,12 @@ internal static class StartGate
             return JobProgress.Of(service, state).HasSucceeded;
         }
 
+        // A service that has scaled to zero starts for its first client.
+        if (!mustComplete && service.Spec?.Replicated is { Replicas: 0 } && ScaledReplicas.FindRange(service.Spec) is not null)
+        {
+            return true;
+        }
+
         IEnumerable<ClusterTask> tasks = state.TasksByService(service.Id);
         if (!mustComplete && tasks.Any(static t => t.DesiredState <= TaskState.Running && t.ObservedState() == TaskState.Running))
         {

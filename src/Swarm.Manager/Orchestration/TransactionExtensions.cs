@@ -33,8 +33,9 @@ internal static class TransactionExtensions
     /// <param name="canWait">
     /// Whether the task waits until the services that must be ready first are ready. False if it replaces a running task.
     /// </param>
+    /// <param name="model">A task whose spec the new task gets instead. Null for the current spec.</param>
     public static void CreateTask(
-        this IStoreTransaction tx, string serviceId, SlotKey key, TaskState desired, int restarts = 0, bool canWait = true)
+        this IStoreTransaction tx, string serviceId, SlotKey key, TaskState desired, int restarts = 0, bool canWait = true, ClusterTask? model = null)
     {
         if (tx.Get<Service>(serviceId) is not { } service)
         {
@@ -45,6 +46,11 @@ internal static class TransactionExtensions
         bool waits = canWait && StartGate.FindBlocking(service, tx) is not null;
         ClusterTask task = TaskFactory.Create(
             tx.Ids.NewId(), service, cluster, key.ToTaskSlot(service), key.NodeId, waits ? TaskState.Ready : desired, tx.Now);
+        if (model is not null)
+        {
+            (task.Spec, task.SpecVersion, task.LogDriver) = (model.Spec, model.SpecVersion, model.LogDriver);
+        }
+
         bool hasFirstSlot = task.Slot == 0 && service.Spec?.ReplicatedJob is not null;
         if (restarts > 0 || waits || hasFirstSlot)
         {

@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Orchestration.Versions;
 
 /// <summary>
-/// Removes the oldest revisions of each service beyond the limit, and all revisions of removed services. Not thread-safe.
+/// Removes the oldest revisions of each service beyond the limit, and all revisions and scaling decisions of removed services. Not thread-safe.
 /// </summary>
 internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 {
@@ -55,7 +55,7 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
             .OrderBy(static r => ServiceRevisions.Read(r)?.Number ?? 0)];
         if (head.Get<Service>(serviceId) is not { } service)
         {
-            return all;
+            return head.GetByName<Resource>(ScalingRecords.GetName(serviceId)) is { } scaling ? [.. all, scaling] : all;
         }
 
         int excess = all.Count - options.MaxServiceRevisions;
@@ -76,7 +76,7 @@ internal sealed class HistoryPruning(OrchestrationOptions options) : IController
 
     private void Enqueue(Resource resource)
     {
-        if (resource.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(resource) is { } serviceId)
+        if ((resource.Kind == ServiceRevisions.Kind ? ServiceRevisions.GetServiceId(resource) : ScalingRecords.GetServiceId(resource)) is { } serviceId)
         {
             _services.Add(serviceId);
         }

@@ -31,6 +31,13 @@ public sealed class VersionRuleTests
         static () => Specs.Check(static s => s.Annotations.Labels["swarm.ext.v1.rebalance"] = "off"));
 
     [Fact]
+    public void ScalingLabel_Accepted() => Specs.Check(static s => s.Annotations.Labels["swarm.scale.replicas"] = "2..20");
+
+    [Fact]
+    public void ScalingLabel_Rejected() => SpecRules.ScalingLabel.Rejects(
+        static () => Specs.Check(static s => s.Annotations.Labels["swarm.scale.replicas"] = "20..2"));
+
+    [Fact]
     public void DataVersion_Accepted()
     {
         SpecValidator.Validate(SecretVersion("password", 2));

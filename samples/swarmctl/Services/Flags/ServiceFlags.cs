@@ -53,8 +53,7 @@ internal sealed class ServiceFlags
 
     public EditFlags Label { get; } = new(Flag.Pairs, "--label", "service labels", EditFlags.KeyOf);
 
-    public Option<ulong?> Replicas { get; } = Flag.Number(
-        "--replicas", "Number of replicas of a replicated service, or of tasks that must complete in a replicated job (default 1)");
+    public ScalingFlags Scaling { get; } = new();
 
     public JobFlags Job { get; } = new();
 
@@ -164,7 +163,7 @@ internal sealed class ServiceFlags
 
     private IEnumerable<Symbol> Common =>
     [
-        Name, Image, Command, Entrypoint, Args, Env.Replace, Dir, User, StopSignal, StopGracePeriod, Label.Replace, Replicas,
+        Name, Image, Command, Entrypoint, Args, Env.Replace, Dir, User, StopSignal, StopGracePeriod, Label.Replace, .. Scaling.All,
         StopDelay, RunningWhenListening, ClusterVolume, .. Versions.All,
         .. Placement.All, .. Resources.All, LogDriver, LogOpt, .. Network.All, .. Publish.All,
         RestartCondition, RestartDelay, RestartMaxAttempts, RestartWindow, .. Start.All, .. Job.All, .. Update.All, .. Rollback.All,

@@ -37,7 +37,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
             "--name and --image are mandatory (for processes: --name, --runtime process and --command)");
         Cli.Require(!process || result.GetValue(flags.Command) is { Length: > 0 }, "--runtime process needs --command");
         var spec = new ServiceSpec { Annotations = new Annotations(), Task = new TaskSpec() };
-        new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), result.GetValue(flags.Replicas) ?? 1);
+        new ServiceBuilder(spec).Mode(result.GetValue(flags.Mode), flags.Scaling.GetFirstNumber(result));
         if (process)
         {
             spec.Task.Generic = new GenericRuntimeSpec { Kind = RuntimeNames.Process };
@@ -71,11 +71,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         flags.Start.Apply(result, spec);
         flags.Versions.Apply(
             result, spec.Annotations, result.GetValue(flags.RemoveSecret) ?? [], result.GetValue(flags.RemoveConfig) ?? []);
-        if (result.GetValue(flags.Replicas) is { } replicas)
-        {
-            Cli.Require(TrySetReplicas(spec, replicas), "--replicas can only be specified in --mode replicated or replicated-job");
-        }
-
+        flags.Scaling.Apply(result, spec);
         flags.Job.Apply(result, spec);
         new WorkMapper(flags, result, RemovedIds).Apply(spec);
         Task(spec.Task, builder);
@@ -91,9 +87,10 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         }
     }
 
-    /// <summary>Sets the number of replicas, or the number of tasks that a job must complete. Returns false for the global modes.</summary>
+    /// <summary>Sets the number of replicas, or the number of tasks that a job must complete. Ends scaling. Returns false for the global modes.</summary>
     public static bool TrySetReplicas(ServiceSpec spec, ulong replicas)
     {
+        spec.Annotations?.Labels.Remove(ScalingFlags.RangeLabel);
         spec.Replicated?.Replicas = replicas;
         spec.ReplicatedJob?.TotalCompletions = replicas;
         return spec.Replicated is not null || spec.ReplicatedJob is not null;
@@ -103,7 +100,8 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     private void Labels(Annotations annotations)
     {
         KeyValuePair<string, string>[] settings =
-            [.. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal))];
+            [.. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal)
+                || l.Key.StartsWith(ScalingFlags.LabelPrefix, StringComparison.Ordinal))];
         flags.Label.Apply(result, annotations.Labels);
         foreach ((string key, string value) in result.IsSet(flags.Label.Replace) ? settings : [])
         {

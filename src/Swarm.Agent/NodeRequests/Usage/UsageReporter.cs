@@ -48,11 +48,11 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnu
         var rates = new UsageRates();
         try
         {
-            _ = rates.Update(await MeasureAsync(end));
+            _ = rates.Update(await MeasureAsync(getRunning(), end));
             for (TimeSpan wait = FirstInterval; ; wait = interval)
             {
                 await Task.Delay(wait, mailbox.Time, end);
-                List<TaskUsage> usages = rates.Update(await MeasureAsync(end));
+                List<TaskUsage> usages = rates.Update(await MeasureAsync(getRunning(), end));
                 end.ThrowIfCancellationRequested();
                 await ReportAsync(connection, usages);
             }
@@ -79,12 +79,12 @@ internal sealed partial class UsageReporter(SwarmAgentOptions options, Func<IEnu
     }
 
     // Measures several tasks at the same time, because an engine can need some milliseconds for each of them.
-    private async Task<Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>> MeasureAsync(CancellationToken end)
+    internal async Task<Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>> MeasureAsync(IEnumerable<TaskRunner> tasks, CancellationToken end)
     {
         var measured = new Dictionary<string, (TaskMeasurement Value, DateTimeOffset At)>(StringComparer.Ordinal);
         using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
         using CancellationTokenRegistration registration = end.Register(limit.Cancel);
-        TaskRunner[] running = [.. getRunning().Where(static task => task.Controller is ITaskUsageSource)];
+        TaskRunner[] running = [.. tasks.Where(static task => task.Controller is ITaskUsageSource)];
         foreach (TaskRunner[] chunk in running.Chunk(options.MaxExecutorThreads))
         {
             Task[] calls = [.. chunk.Select(task => MeasureAsync(task, measured, limit.Token))];

@@ -33,7 +33,7 @@ internal static class DependencyConverter
                 }
 
                 // A service without tasks would never be ready.
-                if (other.Replicated is { Replicas: 0 })
+                if (other.Replicated is { Replicas: 0 } && ScaledReplicas.FindRange(other) is null)
                 {
                     continue;
                 }

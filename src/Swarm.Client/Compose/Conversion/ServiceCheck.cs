@@ -30,6 +30,7 @@ internal static class ServiceCheck
         (SpecRules.RestartWindow, "deploy.restart_policy"),
         (SpecRules.JobUpdate, "deploy.mode"),
         (SpecRules.ReplicaCount, "deploy.replicas"),
+        (SpecRules.ScalingLabel, "deploy.labels"),
         (SpecRules.ProcessDirectory, "working_dir"),
         (SpecRules.ProcessUser, "user"),
     }.ToDictionary(static p => p.Rule.Id, static p => p.Place.Split('.'), StringComparer.Ordinal);

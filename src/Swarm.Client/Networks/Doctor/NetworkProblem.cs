@@ -11,5 +11,5 @@ public sealed record NetworkProblem(string Description, string Owner, string Adv
     /// The id of a task that has lost its connection to its networks. <see cref="NetworkDoctor.RepairAsync"/> replaces this task. Default:
     /// null, which means that only a person can solve the problem.
     /// </summary>
-    public string? TaskToReplace { get; init; }
+    internal string? TaskToReplace { get; init; }
 }

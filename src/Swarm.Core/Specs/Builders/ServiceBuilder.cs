@@ -103,7 +103,7 @@ public sealed partial class ServiceBuilder
         _ => throw new ArgumentException($"'{mode}' is not a mode of services.", nameof(mode)),
     });
 
-    /// <summary>Sets the number of tasks of a replicated service.</summary>
+    /// <summary>Sets the number of tasks of a replicated service. The service no longer scales by itself.</summary>
     /// <param name="replicas">The number. Must not be negative.</param>
     /// <returns>This builder.</returns>
     /// <exception cref="ArgumentOutOfRangeException">The number is negative.</exception>
@@ -114,8 +114,20 @@ public sealed partial class ServiceBuilder
         ReplicatedService mode = _spec.Replicated
             ?? throw new InvalidOperationException("Only a replicated service has replicas. Create it with Service.Replicated.");
         mode.Replicas = (ulong)replicas;
+        _spec.Annotations?.Labels.Remove(ScalingSettings.ReplicasLabel);
         return this;
     }
+
+    /// <summary>Lets a replicated service scale by itself. <see cref="ScaleOn"/> sets the targets. The default is <c>cpu=80%</c>.</summary>
+    /// <param name="min">The minimum number of tasks. With 0, a service without clients stops.</param>
+    /// <param name="max">The maximum number of tasks: at least 1, and at least the minimum. <see cref="Build"/> checks both numbers.</param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder Replicas(int min, int max) => Label(ScalingSettings.ReplicasLabel, FormattableString.Invariant($"{min}..{max}"));
+
+    /// <summary>Sets the load that each task should have, for a service with a range of replicas. The target that needs the most tasks decides.</summary>
+    /// <param name="targets">For example <c>cpu=70%</c>, <c>memory=512m</c>, <c>connections=100</c> or <c>metric=queue:50</c>.</param>
+    /// <returns>This builder.</returns>
+    public ServiceBuilder ScaleOn(params string[] targets) => Label(ScalingSettings.OnLabel, string.Join(',', targets));
 
     /// <summary>Sets a label of the service.</summary>
     /// <param name="name">The name of the label.</param>

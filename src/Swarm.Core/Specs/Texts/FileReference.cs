@@ -25,7 +25,7 @@ public sealed record FileReference
     public bool HasFile { get; private init; }
 
     /// <summary>Gets the name of the file in the container. Default: the name of the secret or config.</summary>
-    public string FileName { get; private init; }
+    internal string FileName { get; private init; }
 
     /// <summary>Gets the id of the user who owns the file. Default: 0.</summary>
     public string Uid { get; internal init; } = "0";

@@ -44,6 +44,7 @@ internal static class ServiceSpecValidator
         Label(SpecRules.StartOrderLabel, () => StartOrder.Validate(spec.Annotations));
         Label(SpecRules.LatestVersionLabel, () => LatestVersions.Validate(spec.Annotations));
         Label(SpecRules.RebalanceLabel, () => RebalanceLabels.Validate(spec.Annotations));
+        Label(SpecRules.ScalingLabel, () => ScalingSettings.Validate(spec));
         Label(SpecRules.JobLabel, () => JobRuns.Validate(spec));
         Label(SpecRules.JobLabel, () => JobSchedule.Validate(spec));
     }

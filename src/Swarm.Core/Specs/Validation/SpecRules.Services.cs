@@ -30,6 +30,9 @@ public static partial class SpecRules
     /// <summary>The label that decides whether running tasks may move has a valid value. Arguments: the error.</summary>
     public static readonly SpecRule RebalanceLabel = new("rebalance-label", InvalidArgument, "{0}");
 
+    /// <summary>The labels for automatic scaling have valid values, and the service can scale with them. Arguments: the error.</summary>
+    public static readonly SpecRule ScalingLabel = new("scaling-label", InvalidArgument, "{0}");
+
     /// <summary>The label for the maximum restart delay has a valid value. Arguments: the error.</summary>
     public static readonly SpecRule RestartMaxDelayLabel = new("restart-max-delay-label", InvalidArgument, "{0}");
 

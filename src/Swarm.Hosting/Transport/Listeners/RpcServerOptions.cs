@@ -48,7 +48,7 @@ public sealed class RpcServerOptions : CallerRules
     /// Gets or sets the maximum number of TLS handshakes in progress on the remote API. If there are more, the server closes the oldest
     /// connection of the address with the most handshakes. Default: 2,048.
     /// </summary>
-    public int MaxHandshakes { get; set; } = 2048;
+    internal int MaxHandshakes { get; set; } = 2048;
 
     /// <summary>Gets or sets the limits for callers without a certificate on the remote API.</summary>
     public AnonymousCallerLimits AnonymousCallers { get; set; } = new();

@@ -33,6 +33,7 @@ internal sealed class LeaderForwarding : IAsyncDisposable
         Api.Ext.Departure.Descriptor, Api.Ext.Backup.Descriptor, Api.Ext.Clients.Descriptor, Api.Ext.Exec.Descriptor,
         Api.Ext.Images.Descriptor, Api.Ext.Leases.Descriptor, Api.Ext.Networks.Descriptor, Api.Ext.NodeRequests.Descriptor,
         Api.Ext.Rebalancing.Descriptor, Api.Ext.Revisions.Descriptor, Api.Ext.Usage.Descriptor, Api.Ext.Jobs.Descriptor,
+        Api.Ext.Scaling.Descriptor,
     }
         .Select(static service => service.FullName).ToFrozenSet(StringComparer.Ordinal);
 

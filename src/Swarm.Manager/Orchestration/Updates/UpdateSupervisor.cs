@@ -299,7 +299,7 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
                 State = State.RollbackStarted, StartedAt = tx.Now, Message = $"update rolled back due to {failure}",
             };
             tx.Update(service
-                .WithSpec(service.PreviousSpec)
+                .WithSpec(ScaledReplicas.Resolve(service.PreviousSpec, service.Spec))
                 .WithSpecVersion(service.PreviousSpecVersion ?? new ObjectVersion { Index = tx.EntryIndex })
                 .WithPreviousSpec(null)
                 .WithPreviousSpecVersion(null)

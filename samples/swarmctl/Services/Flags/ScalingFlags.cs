@@ -1,0 +1,86 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Swarm.Api;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The flags for the number of replicas: a fixed number, or a range in which the service scales by itself.</summary>
+internal sealed class ScalingFlags
+{
+    /// <summary>The start of the labels with the settings.</summary>
+    public const string LabelPrefix = "swarm.scale.";
+
+    /// <summary>The label with the range.</summary>
+    public const string RangeLabel = LabelPrefix + "replicas";
+
+    private readonly Option<(ulong Min, ulong? Max)?> _replicas = Flag.Value(
+        "--replicas",
+        "Number of replicas, or of tasks that must complete in a replicated job (default 1). With MIN..MAX, the service scales by itself",
+        "number",
+        ParseReplicas);
+
+    private readonly Option<string[]> _on = Flag.List(
+        "--scale-on", "Load that each task should have: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)", "target");
+
+    private readonly Option<TimeSpan?> _window = Flag.Duration("--scale-window", "Time with less load before the service scales down (default 5m)");
+
+    private readonly Option<string?> _page = Flag.Text(
+        "--scale-metrics-page", "Page in Prometheus's format: :PORT/PATH in each task, or a URL with the totals of the service", "address");
+
+    /// <summary>Gets all flags of this class.</summary>
+    public IEnumerable<Symbol> All => [_replicas, _on, _window, _page];
+
+    /// <summary>Gets the range of a service, for example "2..20". Null if the service does not scale by itself.</summary>
+    public static string? FindRange(ServiceSpec? spec) => spec?.Annotations?.Labels.GetValueOrDefault(RangeLabel);
+
+    /// <summary>Describes how a service scales, for example "2..20 replicas on cpu=70%". Empty if it does not.</summary>
+    public static string Describe(ServiceSpec? spec) =>
+        FindRange(spec) is { } range ? $"{range} replicas on {spec!.Annotations.Labels.GetValueOrDefault(LabelPrefix + "on", "cpu=80%")}" : "";
+
+    /// <summary>Gets the number of replicas of a new service. The managers raise it to the minimum of a range.</summary>
+    public ulong GetFirstNumber(ParseResult result) => result.GetValue(_replicas) is (var number, null) ? number : 1;
+
+    /// <summary>Changes a spec as the flags say. The managers validate the values.</summary>
+    /// <exception cref="Swarm.Core.SwarmException">The service does not support a flag.</exception>
+    public void Apply(ParseResult result, ServiceSpec spec)
+    {
+        if (result.GetValue(_replicas) is (var min, var max))
+        {
+            if (max is not null)
+            {
+                spec.Annotations.Labels[RangeLabel] = string.Create(CultureInfo.InvariantCulture, $"{min}..{max}");
+            }
+            else
+            {
+                Cli.Require(ServiceSpecMapper.TrySetReplicas(spec, min), "--replicas can only be specified in --mode replicated or replicated-job");
+            }
+        }
+
+        Set(_on, "on", string.Join(',', result.GetValue(_on) ?? []));
+        Set(_window, "window", GoDuration.Format(result.GetValue(_window) ?? TimeSpan.Zero));
+        Set(_page, "metrics-page", result.GetValue(_page) ?? "");
+
+        void Set(Option flag, string label, string value)
+        {
+            if (result.IsSet(flag) && value.Length == 0)
+            {
+                spec.Annotations.Labels.Remove(LabelPrefix + label);
+            }
+            else if (result.IsSet(flag))
+            {
+                Cli.Require(FindRange(spec) is not null, $"{flag.Name} needs a range of replicas: add one, such as --replicas 2..20");
+                spec.Annotations.Labels[LabelPrefix + label] = value;
+            }
+        }
+    }
+
+    private static (ulong Min, ulong? Max) ParseReplicas(string text)
+    {
+        ulong?[] numbers =
+            [.. text.Split("..").Select(static n => ulong.TryParse(n, NumberStyles.None, CultureInfo.InvariantCulture, out ulong v) ? v : (ulong?)null)];
+        Cli.Require(numbers.Length <= 2 && !numbers.Contains(null), "use a number such as 3, or a range such as 2..20");
+        return (numbers[0].GetValueOrDefault(), numbers.ElementAtOrDefault(1));
+    }
+}

@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent.Tasks;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Runtime;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>Measures the values on which services scale: the use of tasks, and metrics. Runs only in the agent's mailbox.</summary>
+/// <param name="metrics">The metrics of the host program by name, each with the mailbox that calls it. So a metric can block.</param>
+/// <param name="usage">Measures the processor time and the memory of tasks.</param>
+/// <param name="getRunning">Gets the running tasks of the node.</param>
+/// <param name="time">The clock.</param>
+internal sealed class LoadMeter(
+    IReadOnlyDictionary<string, (ProgramMetric Metric, Mailbox Mailbox)> metrics, UsageReporter usage, Func<IEnumerable<TaskRunner>> getRunning,
+    TimeProvider time)
+{
+    private const int MaxParallelReads = 64;
+    private static readonly TimeSpan ReadTimeout = TimeSpan.FromSeconds(4);
+
+    private readonly UsageRates _rates = new();
+    private readonly MonotonicClock _clock = new(time);
+    private readonly Dictionary<string, Task<double>> _calls = new(StringComparer.Ordinal);
+    private Dictionary<string, (double Value, DateTimeOffset At)> _counters = new(StringComparer.Ordinal);
+
+    /// <summary>Gets or sets whether the node is a manager. Only managers read pages outside of tasks, so that large clusters do not overload them.</summary>
+    internal bool IsManager { get; set; }
+
+    /// <summary>Measures all values that this node can supply.</summary>
+    /// <returns>The services with at least one value or error.</returns>
+    internal async Task<List<ServiceLoad>> MeasureAsync(IReadOnlyList<ScaledService> services, CancellationToken end)
+    {
+        ILookup<string, TaskRunner> tasks = getRunning().ToLookup(static task => task.Core.Task.ServiceId, StringComparer.Ordinal);
+        Dictionary<string, TaskUsage> usages = _rates
+            .Update(await usage.MeasureAsync(services.Where(static s => s.MeasuresUsage).SelectMany(s => tasks[s.ServiceId]), end))
+            .ToDictionary(static u => u.TaskId, StringComparer.Ordinal);
+        Dictionary<string, (double Value, DateTimeOffset At)> before = _counters;
+        _counters = new(StringComparer.Ordinal);
+        List<ServiceLoad> loads = [];
+        List<Func<Task>> reads = [];
+        foreach (ScaledService service in services)
+        {
+            var load = new ServiceLoad { ServiceId = service.ServiceId };
+            loads.Add(load);
+            if (service.MeasuresUsage)
+            {
+                load.Values.AddRange(tasks[service.ServiceId].SelectMany(task => GetUsage(task, usages.GetValueOrDefault(task.Id))));
+            }
+
+            if (service.MetricsPage.Length == 0)
+            {
+                reads.AddRange(service.Metrics.Where(metrics.ContainsKey).Select(name => (Func<Task>)(() => ReadProgramAsync(name, load))));
+            }
+            else if (service.Metrics.Count > 0)
+            {
+                TaskRunner?[] owners = ScalingSettings.IsPageInTasks(service.MetricsPage) ? [.. tasks[service.ServiceId]] : IsManager ? [null] : [];
+                reads.AddRange(owners.Select(task => (Func<Task>)(() => ReadPageAsync(service, task, load, before))));
+            }
+        }
+
+        foreach (Func<Task>[] chunk in reads.Chunk(MaxParallelReads))
+        {
+            foreach (Task call in chunk.Select(static read => read()).ToArray())
+            {
+                await call;
+            }
+        }
+
+        return [.. loads.Where(static load => load.Values.Count > 0)];
+    }
+
+    private static LoadValue[] GetUsage(TaskRunner task, TaskUsage? used)
+    {
+        string error = task.Controller is null or ITaskUsageSource ? "" : "this kind of task cannot be measured, for example work inside a host program";
+        return used is null && error.Length == 0 ? [] :
+        [
+            new LoadValue { Source = ScalingTarget.Cpu, TaskId = task.Id, Value = (used?.NanoCpus ?? 0) / 1e9, Error = error },
+            new LoadValue { Source = ScalingTarget.Memory, TaskId = task.Id, Value = used?.MemoryBytes ?? 0, Error = error },
+        ];
+    }
+
+    private async Task ReadProgramAsync(string name, ServiceLoad load)
+    {
+        var value = new LoadValue { Source = ScalingTarget.MetricPrefix + name };
+        load.Values.Add(value);
+        using var limit = new CancellationTokenSource(ReadTimeout, time);
+        CancellationToken token = limit.Token;
+        try
+        {
+            // A function that hangs gets no more calls.
+            if (_calls.GetValueOrDefault(name) is not { IsCompleted: false } call)
+            {
+                _calls[name] = call = metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
+            }
+
+            value.Value = await call.WaitAsync(token);
+        }
+        catch (Exception e)
+        {
+            value.Error = Describe(e);
+        }
+    }
+
+    private async Task ReadPageAsync(ScaledService service, TaskRunner? task, ServiceLoad load, Dictionary<string, (double Value, DateTimeOffset At)> before)
+    {
+        string page = "", error = "";
+        try
+        {
+            using var limit = new CancellationTokenSource(ReadTimeout, time);
+            page = await MetricsPage.ReadAsync(service.MetricsPage, task?.Core.Status, limit.Token);
+        }
+        catch (Exception e)
+        {
+            error = $"the page {service.MetricsPage} failed: {Describe(e)}";
+        }
+
+        foreach (string name in service.Metrics)
+        {
+            var value = new LoadValue { Source = ScalingTarget.MetricPrefix + name, TaskId = task?.Id ?? "", Error = error };
+            (double? found, bool isCounter) = MetricsPage.Find(page, name);
+            value.Value = found ?? 0;
+            if (found is null)
+            {
+                value.Error = error.Length > 0 ? error : $"the page {service.MetricsPage} does not contain it";
+            }
+            else if (isCounter)
+            {
+                // The rate needs two values. A counter falls if its program restarts.
+                string key = $"{service.ServiceId} {value.TaskId} {name}";
+                DateTimeOffset now = _clock.Now;
+                _counters[key] = (value.Value, now);
+                if (!before.TryGetValue(key, out (double Value, DateTimeOffset At) last) || value.Value < last.Value || now <= last.At)
+                {
+                    continue;
+                }
+
+                value.Value = (value.Value - last.Value) / (now - last.At).TotalSeconds;
+            }
+
+            load.Values.Add(value);
+        }
+    }
+
+    private static string Describe(Exception error) =>
+        error is OperationCanceledException ? $"no response within {Specs.GoDuration.Format(ReadTimeout)}" : $"{error.Message} ({error.GetType().Name})";
+}
+
+/// <summary>A metric that the host program supplies. Its value is the total of a service.</summary>
+/// <param name="Name">The name in the target "metric=NAME:VALUE".</param>
+/// <param name="Read">Reads the value.</param>
+internal sealed record ProgramMetric(string Name, Func<CancellationToken, Task<double>> Read);

@@ -1,0 +1,193 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Agent.Sessions;
+using Swarm.Agent.Threading;
+using Swarm.Api.Ext;
+using Swarm.Core;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>
+/// Reports the load of the services that scale by themselves. Does nothing while no service scales. Clients and other values have separate
+/// reports, so that a slow metric never delays a waiting client. Runs only in the agent's mailbox.
+/// </summary>
+/// <param name="options">The options of the agent.</param>
+/// <param name="meter">Measures the tasks and reads the metrics.</param>
+/// <param name="mailbox">The mailbox of the agent.</param>
+/// <param name="networksMailbox">Calls the sources of traffic.</param>
+/// <param name="logger">Receives errors.</param>
+/// <param name="stopping">Cancelled when the agent stops.</param>
+internal sealed partial class LoadReporter(
+    SwarmAgentOptions options, LoadMeter meter, Mailbox mailbox, Mailbox networksMailbox, ILogger logger, CancellationToken stopping)
+{
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    // Many waiting clients share one report.
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(100);
+
+    private IReadOnlyList<ScaledService> _services = [];
+    private ITrafficSource[]? _sources;
+    private SessionConnection? _connection;
+    private CancellationTokenSource? _pause;
+    private bool _isMeasuring;
+    private bool _isTrafficKnown;
+    private int _isWakePosted;
+
+    /// <summary>Gets whether the node has a list of services from a manager.</summary>
+    internal bool HasServices => _services.Count > 0;
+
+    /// <summary>Sets the connection for the next reports.</summary>
+    internal void Connect(SessionConnection connection) => _connection = connection;
+
+    /// <summary>Replaces the list of the services that scale. It stays valid until a manager sends another list.</summary>
+    internal void SetServices(IReadOnlyList<ScaledService> services)
+    {
+        _services = services;
+        if (_pause is not null)
+        {
+            _pause.Cancel();
+        }
+        else if (HasServices)
+        {
+            ReportTraffic();
+        }
+
+        if (HasServices && !_isMeasuring)
+        {
+            ReportValues();
+        }
+    }
+
+    private bool IsConnected => _connection is { Closed.IsCancellationRequested: false };
+
+    private async void ReportTraffic()
+    {
+        bool isLost = false;
+        while (!stopping.IsCancellationRequested)
+        {
+            using var pause = CancellationTokenSource.CreateLinkedTokenSource(stopping);
+            _pause = pause;
+            IReadOnlyList<ScaledService> services = _services;
+
+            // A lost report can have contained the only sign of a client.
+            bool wasLost = isLost;
+            isLost = !IsConnected || !await TryReportAsync(limit => MeasureTrafficAsync(services, wasLost, limit)) || !_isTrafficKnown;
+            if (!isLost && services.Count == 0 && !HasServices)
+            {
+                break;
+            }
+
+            await LimitedWait.DelayAsync(MinInterval, mailbox.Time, stopping);
+            await LimitedWait.DelayAsync(Interval - MinInterval, mailbox.Time, pause.Token);
+        }
+
+        _pause = null;
+    }
+
+    private async void ReportValues()
+    {
+        _isMeasuring = true;
+        while (HasServices && !stopping.IsCancellationRequested)
+        {
+            if (IsConnected)
+            {
+                await TryReportAsync(limit => meter.MeasureAsync(_services, limit));
+            }
+
+            await LimitedWait.DelayAsync(Interval, mailbox.Time, stopping);
+        }
+
+        _isMeasuring = false;
+    }
+
+    private async Task<List<ServiceLoad>> MeasureTrafficAsync(IReadOnlyList<ScaledService> services, bool wasLost, CancellationToken limit)
+    {
+        ScaledService[] counted = [.. services.Where(static s => s.CountsConnections)];
+        List<ServiceLoad> loads =
+            [.. counted.Select(s => new ServiceLoad { ServiceId = s.ServiceId, TargetsVersion = s.TargetsVersion, Traffic = new() { WasUsed = wasLost } })];
+        _isTrafficKnown = true;
+        foreach (ITrafficSource source in _sources ??= FindSources())
+        {
+            try
+            {
+                IReadOnlyDictionary<string, ServiceTraffic> measured = await networksMailbox.RunAsync(() => source.MeasureTrafficAsync(counted, limit));
+                foreach (ServiceLoad load in loads)
+                {
+                    ServiceTraffic part = measured.GetValueOrDefault(load.ServiceId) ?? new ServiceTraffic();
+                    load.Traffic.OpenConnections += part.OpenConnections;
+                    load.Traffic.WasUsed |= part.WasUsed;
+                    load.Traffic.IsClientWaiting |= part.IsClientWaiting;
+                }
+            }
+            catch (Exception e)
+            {
+                // The other sources still need the list, and their waiting clients still need a task.
+                _isTrafficKnown = false;
+                LogNotCounted(logger, ErrorText.Of(e));
+            }
+        }
+
+        return _isTrafficKnown ? loads : [.. loads.Where(static load => load.Traffic.IsClientWaiting)];
+    }
+
+    private ITrafficSource[] FindSources()
+    {
+        ITrafficSource[] sources = [.. options.TrafficSources().Prepend(options.Networks as ITrafficSource).OfType<ITrafficSource>().Distinct()];
+        foreach (ITrafficSource source in sources)
+        {
+            source.WatchClients(OnClientWaiting);
+        }
+
+        return sources;
+    }
+
+    // Any thread calls this method.
+    private void OnClientWaiting()
+    {
+        if (Interlocked.Exchange(ref _isWakePosted, 1) == 0)
+        {
+            mailbox.Post(() =>
+            {
+                Volatile.Write(ref _isWakePosted, 0);
+                _pause?.Cancel();
+            });
+        }
+    }
+
+    private async Task<bool> TryReportAsync(Func<CancellationToken, Task<List<ServiceLoad>>> measure)
+    {
+        try
+        {
+            using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
+            using CancellationTokenRegistration registration = stopping.Register(limit.Cancel);
+            if (await measure(limit.Token) is { Count: > 0 } loads)
+            {
+                DateTime deadline = (mailbox.Time.GetUtcNow() + options.RpcTimeout).UtcDateTime;
+                await new Scaling.ScalingClient(_connection!.Invoker).ReportAsync(
+                    new ReportLoadRequest { Services = { loads } }, deadline: deadline, cancellationToken: _connection.Closed);
+            }
+
+            return true;
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            // An older manager would never open a closed service again.
+            SetServices([]);
+        }
+        catch (Exception e)
+        {
+            LogNotReported(logger, ErrorText.Of(e));
+        }
+
+        return false;
+    }
+
+    [LoggerMessage(EventId = 145, EventName = "LoadNotReported", Level = LogLevel.Debug,
+        Message = "Cannot report the load of the services that scale: {Reason}")]
+    private static partial void LogNotReported(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 146, EventName = "ClientsNotCounted", Level = LogLevel.Warning,
+        Message = "Cannot count the clients of the services that scale, so these services keep their tasks: {Reason}")]
+    private static partial void LogNotCounted(ILogger logger, string reason);
+}

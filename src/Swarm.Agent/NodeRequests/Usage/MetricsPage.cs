@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using System.Net.Sockets;
+using Swarm.Api;
+using Swarm.Networking;
+
+namespace Swarm.Agent.Requests;
+
+/// <summary>Reads pages in the text format of Prometheus ("Exposition formats", version 0.0.4). Thread-safe.</summary>
+internal static class MetricsPage
+{
+    private const int MaxBytes = 4 << 20;
+
+    /// <summary>Downloads a page.</summary>
+    /// <param name="address">A URL. For a task: ":PORT/PATH", or "/PATH" for the first port that the task has reported.</param>
+    /// <param name="task">The status of the task that serves the page. Null for a URL.</param>
+    /// <param name="cancellationToken">Cancels the download.</param>
+    public static async Task<string> ReadAsync(string address, ClusterTaskStatus? task, CancellationToken cancellationToken)
+    {
+        using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
+        if (task is not null)
+        {
+            address = "http://127.0.0.1" + (address.StartsWith(':') ? address
+                : task.PortStatus?.Ports.FirstOrDefault() is { } port ? $":{(port.TargetPort > 0 ? port.TargetPort : port.PublishedPort)}{address}"
+                : throw new IOException("the task has reported no port. Add the port to the address, such as :9090/metrics"));
+            handler.ConnectCallback = (context, token) => ConnectAsync(task.Container?.Pid ?? 0, context, token);
+        }
+
+        using var client = new HttpClient(handler) { MaxResponseContentBufferSize = MaxBytes };
+        using HttpResponseMessage response = await client.GetAsync(new Uri(address), cancellationToken);
+        return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellationToken);
+    }
+
+    /// <summary>Adds all samples of a metric, whatever their labels are.</summary>
+    /// <returns>The sum, which is null without a sample, and NaN with an invalid sample. And whether the metric is a counter.</returns>
+    public static (double? Sum, bool IsCounter) Find(string page, string name)
+    {
+        double? sum = null;
+        bool isCounter = name.EndsWith("_total", StringComparison.Ordinal);
+        string type = $"# TYPE {name} ";
+        foreach (ReadOnlySpan<char> text in page.AsSpan().EnumerateLines())
+        {
+            ReadOnlySpan<char> line = text.Trim();
+            if (line.StartsWith(type, StringComparison.Ordinal))
+            {
+                isCounter = line.EndsWith("counter", StringComparison.Ordinal);
+            }
+            else if (line.Length > name.Length && line.StartsWith(name, StringComparison.Ordinal) && line[name.Length] is ' ' or '\t' or '{')
+            {
+                // Labels can contain all characters. A timestamp can follow the value.
+                ReadOnlySpan<char> rest = line[Math.Max(name.Length, line.LastIndexOf('}') + 1)..].TrimStart();
+                ReadOnlySpan<char> number = rest.IndexOfAny(' ', '\t') is >= 0 and var end ? rest[..end] : rest;
+                sum = (sum ?? 0) + (double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out double value) ? value : double.NaN);
+            }
+        }
+
+        return (sum, isCounter);
+    }
+
+    // A socket belongs to the network namespace in which it was created. So the task needs no published port.
+    private static async ValueTask<Stream> ConnectAsync(int pid, SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        string path = $"/proc/{pid}/ns/net";
+        bool isSeparate = pid > 0 && OperatingSystem.IsLinux() && new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget;
+        using NetworkNamespace? network = isSeparate ? NetworkNamespace.Open(path) : null;
+        Socket socket = network?.Run(Create) ?? Create();
+        try
+        {
+            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
+            return new NetworkStream(socket, ownsSocket: true);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+
+        static Socket Create() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    }
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service that receives the load of services. It runs <see cref="ScalingCore"/> in its mailbox. Thread-safe.</summary>
+internal sealed partial class ScalingService : Scaling.ScalingBase, IStartable
+{
+    private readonly ScalingCore _core;
+    private readonly Reactor _reactor;
+    private readonly Action<ScaledServices?> _publish;
+    private readonly ILogger _logger;
+
+    /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
+    /// <param name="writer">The writer of the store.</param>
+    /// <param name="publish">Sends the list of the services that scale to all nodes.</param>
+    /// <param name="mailbox">Runs the work.</param>
+    /// <param name="logger">Receives the decisions and the problems.</param>
+    public ScalingService(StoreWriter writer, Action<ScaledServices?> publish, Mailbox mailbox, ILogger logger)
+    {
+        (_core, _publish, _logger) = (new ScalingCore(() => writer.Committed), publish, logger);
+        _reactor = new Reactor(writer, mailbox, _core, logger, Execute);
+    }
+
+    /// <summary>Starts to process changes of the store.</summary>
+    public void Start() => _reactor.Start();
+
+    public override async Task<ReportLoadResponse> Report(ReportLoadRequest request, ServerCallContext context)
+    {
+        string nodeId = context.GetCaller().NodeId;
+        return await _reactor.Mailbox.InvokeAsync(() => _reactor.Step(now =>
+        {
+            _core.Report(nodeId, request.Services, now);
+            return new ReportLoadResponse();
+        }));
+    }
+
+    public ValueTask DisposeAsync() => _reactor.DisposeAsync();
+
+    private void Execute(ReactorOutput output)
+    {
+        if (output is not ScalingWrite write)
+        {
+            _publish(((ScaledServicesChange)output).List);
+            return;
+        }
+
+        bool isWritten = false;
+        string name = write.Service.Spec.Annotations.Name;
+        _reactor.Post("scaling", tx => isWritten = write.Apply(tx), (error, now) =>
+        {
+            isWritten &= error is null;
+            if (write.Decision is { } decision)
+            {
+                _core.OnWritten(write.Service.Id, isWritten, now);
+                if (isWritten)
+                {
+                    LogScaled(_logger, name, decision.FromReplicas, decision.ToReplicas, decision.Reason);
+                }
+            }
+            else if (isWritten && write.Problem is { Text.Length: > 0 } problem)
+            {
+                LogProblem(_logger, name, problem.Text);
+            }
+        });
+    }
+
+    [LoggerMessage(EventId = 260, EventName = "ServiceScaled", Level = LogLevel.Information,
+        Message = "Scaled service {Service} from {From} to {To}: {Reason}")]
+    private static partial void LogScaled(ILogger logger, string service, ulong from, ulong to, string reason);
+
+    [LoggerMessage(EventId = 261, EventName = "ScalingProblem", Level = LogLevel.Warning, Message = "Service {Service} cannot scale: {Problem}")]
+    private static partial void LogProblem(ILogger logger, string service, string problem);
+}

@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager;
+
+namespace Swarm.Client.Tests.Swarmctl;
+
+/// <summary>Tests the commands for services that scale by themselves, with a manager.</summary>
+public sealed class ScalingCommandTests
+{
+    private const string Create = "service create --name web --runtime process --command /bin/web ";
+
+    [Theory]
+    [InlineData("--replicas 5..2", "the minimum of 5 replicas is above the maximum of 2")]
+    [InlineData("--replicas 0..0", "a maximum of at least 1")]
+    [InlineData("--replicas 1..2 --scale-on cpu=0%", "the target of \"cpu=0%\" is 0")]
+    [InlineData("--replicas 1..2 --scale-on cpu=70", "use cpu=70%")]
+    [InlineData("--replicas 1..2 --scale-on metric=queue:NaN", "metric=NAME:50")]
+    [InlineData("--replicas 1..2 --scale-on cpu=5%,cpu=6%", "name a source twice")]
+    [InlineData("--replicas 1..2 --scale-on memory=80%", "needs a reservation or a limit")]
+    [InlineData("--replicas 1..2 --scale-window 2h", "from 0s to 1h")]
+    [InlineData("--replicas 1..2 --scale-metrics-page :1@other/", "use :PORT/PATH")]
+    [InlineData("--replicas 1..2 --mode global", "only a replicated service")]
+    [InlineData("--replicas 0..2", "nothing can start the service")]
+    [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count the connections")]
+    [InlineData("--scale-on cpu=70%", "--scale-on needs a range")]
+    public async Task Create_InvalidSettings_SaysWhatToDo(string flags, string error)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+
+        (await CtlAsync(manager, Create + flags)).FailedWith(error);
+    }
+
+    [Fact]
+    public async Task Commands_ShowDecisions_AndANumberEndsScaling()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await CtlAsync(manager, Create + "--replicas 2..20 --scale-on cpu=70% --scale-on memory=1g")).Succeeded();
+        await DecideAsync(manager, 2, 7);
+        (await CtlAsync(manager, "service update web --label team=a")).Succeeded();
+
+        Assert.Matches(@"0/7 +2\.\.20", (await CtlAsync(manager, "service ls")).Output);
+        Assert.Contains("2..20 replicas on cpu=70%,memory=1g", (await CtlAsync(manager, "service inspect web")).Output);
+        Assert.Contains("from 2 to 7: much load.", (await CtlAsync(manager, "service why web")).Output);
+        Assert.Matches(@"(?s)\n2 \* [^\n]*  annotations.labels\[team\]: added a\n.*from 2 to 7", (await CtlAsync(manager, "service history web")).Output);
+
+        Assert.Contains("web no longer scales by itself", (await CtlAsync(manager, "service update web --replicas 7")).Error);
+        Assert.Null(ScalingSettings.Find(Web(manager).Spec));
+        (await CtlAsync(manager, "service update web --replicas 1..5")).Succeeded();
+        Assert.Equal((5UL, 2), (Web(manager).Spec.Replicated.Replicas, ScalingSettings.Find(Web(manager).Spec)!.Targets.Count));
+    }
+
+    [Fact]
+    public async Task Deploy_AfterADecision_KeepsTheNumber()
+    {
+        const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
+        await using TestManager manager = await TestManager.StartAsync();
+        manager.Input = Compose;
+        (await CtlAsync(manager, "stack deploy -c - st")).Succeeded();
+        await DecideAsync(manager, 3, 7);
+
+        manager.Input = Compose;
+        Assert.Equal("Stack st has not changed\n", (await CtlAsync(manager, "stack deploy -c - st")).Output);
+        manager.Input = Compose.Replace("nginx:1", "nginx:2", StringComparison.Ordinal);
+        (await CtlAsync(manager, "stack deploy -c - st")).Succeeded();
+
+        Assert.Equal(("nginx:2", 7UL), (Web(manager).Spec.Task.Container.Image, Web(manager).Spec.Replicated.Replicas));
+    }
+
+    private static Task<CtlResult> CtlAsync(TestManager manager, string line) => manager.CtlAsync(line.Split(' '));
+
+    private static Service Web(TestManager manager) => manager.Writer.Committed.All<Service>().Single();
+
+    private static Task DecideAsync(TestManager manager, ulong from, ulong to) => manager.WriteAsync(tx => Assert.True(
+        new ScalingWrite(Web(manager), new ScalingDecision { FromReplicas = from, ToReplicas = to, Reason = "much load" }, null).Apply(tx)));
+}
