@@ -100,6 +100,12 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
         LabelValues.Require(
             !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
             "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target");
+        LabelValues.Require(
+            hasAddress || hasGateway || !settings.Targets.Any(static t => t.Source == ScalingTarget.Connections),
+            "nodes count only connections to a published port or a virtual address: add one without the endpoint mode dnsrr, or use another target");
+        LabelValues.Require(
+            settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
+            "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1");
     }
 
     private static (int Min, int Max) ParseRange(string text)

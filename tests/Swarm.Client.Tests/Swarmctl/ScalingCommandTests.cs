@@ -24,6 +24,8 @@ public sealed class ScalingCommandTests
     [InlineData("--replicas 1..2 --mode global", "only a replicated service")]
     [InlineData("--replicas 0..2", "nothing can start the service")]
     [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count the connections")]
+    [InlineData("--replicas 0..2 --publish 8080:80,local=true", "local=true cannot start the service")]
+    [InlineData("--replicas 1..2 --scale-on connections=10 --endpoint-mode dnsrr", "count only connections to a published port")]
     [InlineData("--scale-on cpu=70%", "--scale-on needs a range")]
     public async Task Create_InvalidSettings_SaysWhatToDo(string flags, string error)
     {
