@@ -36,7 +36,7 @@ public sealed class ScalingTests
             ],
             history.Scaling.Decisions.Select(static d => $"{d.FromReplicas} {d.ToReplicas} {d.Reason}"));
         Assert.Single(history.Revisions);
-        Assert.Equal((null, null), (history.Service.PreviousSpec, history.Service.UpdateStatus));
+        Assert.True(history.Service is { PreviousSpec: null, UpdateStatus: null });
 
         _queue = float.NaN;
         await cluster.AdvanceAsync(2 * Window);

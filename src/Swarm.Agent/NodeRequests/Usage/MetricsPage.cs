@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using System.Net.Sockets;
-using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Networking;
 
 namespace Swarm.Agent.Requests;
