@@ -9,7 +9,7 @@ namespace Swarm.Client.Tests.Swarmctl;
 /// <summary>Tests the commands for services that scale by themselves, with a manager.</summary>
 public sealed class ScalingCommandTests
 {
-    private const string Create = "service create --name web --runtime process --command /bin/web ";
+    private const string Create = "service create --name web --image nginx --no-resolve-image ";
 
     [Theory]
     [InlineData("--replicas 5..2", "the minimum of 5 replicas is above the maximum of 2")]
@@ -56,14 +56,15 @@ public sealed class ScalingCommandTests
     {
         const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
         await using TestManager manager = await TestManager.StartAsync();
-        manager.Input = Compose;
-        (await CtlAsync(manager, "stack deploy -c - st")).Succeeded();
+        using var directory = new TemporaryDirectory();
+        string path = directory.At("compose.yml");
+        await File.WriteAllTextAsync(path, Compose);
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
         await DecideAsync(manager, 3, 7);
 
-        manager.Input = Compose;
-        Assert.Equal("Stack st has not changed\n", (await CtlAsync(manager, "stack deploy -c - st")).Output);
-        manager.Input = Compose.Replace("nginx:1", "nginx:2", StringComparison.Ordinal);
-        (await CtlAsync(manager, "stack deploy -c - st")).Succeeded();
+        Assert.Equal("Stack st has not changed\n", (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Output);
+        await File.WriteAllTextAsync(path, Compose.Replace("nginx:1", "nginx:2", StringComparison.Ordinal));
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
 
         Assert.Equal(("nginx:2", 7UL), (Web(manager).Spec.Task.Container.Image, Web(manager).Spec.Replicated.Replicas));
     }

@@ -21,7 +21,7 @@ internal sealed class ScalingFlags
         "number",
         ParseReplicas);
 
-    private readonly Option<string[]> _on = Flag.List(
+    private readonly Option<string[]> _on = Flag.Texts(
         "--scale-on", "Load that each task should have: cpu=70%, memory=512m, connections=100 or metric=NAME:50 (default cpu=80%)", "target");
 
     private readonly Option<TimeSpan?> _window = Flag.Duration("--scale-window", "Time with less load before the service scales down (default 5m)");

@@ -1,5 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 using Swarm.Agent.Requests;
+using Swarm.Api.Ext;
+using Swarm.Core;
 
 namespace Swarm.Agent.Tests.Requests;
 
@@ -15,4 +22,30 @@ public sealed class MetricsPageTests
     [InlineData("<html>jobs 3</html>\njobs", null, false)]
     public void Find_Page_AddsTheSamplesOfTheMetric(string page, double? sum, bool isCounter) =>
         Assert.Equal((sum, isCounter), MetricsPage.Find(page, "jobs"));
+
+    [Fact]
+    public async Task Measure_PageWithTotals_ReportsGaugesRatesAndErrors()
+    {
+        var time = new FakeTimeProvider();
+        var usage = new UsageReporter(new SwarmAgentOptions(), static () => [], new ThreadPoolMailbox("agent", time), NullLogger.Instance);
+        var meter = new LoadMeter(new Dictionary<string, (ProgramMetric, Mailbox)>(), usage, static () => [], time) { IsManager = true };
+        using var server = new TcpListener(IPAddress.Loopback, 0);
+        server.Start();
+        var service = new ScaledService { MetricsPage = $"http://{server.LocalEndpoint}/m", Metrics = { "jobs", "calls_total" } };
+
+        Assert.Equal(["3"], await MeasureAsync("200 OK", "jobs 3\ncalls_total 100\n"));
+        Assert.Equal([$"the page {service.MetricsPage} does not contain it", "8"], await MeasureAsync("200 OK", "calls_total 140\n"));
+        Assert.All(await MeasureAsync("503 Busy", "jobs 0\n"), static error => Assert.Contains("503 (Busy)", error));
+
+        async Task<string[]> MeasureAsync(string status, string page)
+        {
+            time.Advance(TimeSpan.FromSeconds(5));
+            Task<List<ServiceLoad>> measured = meter.MeasureAsync([service], CancellationToken.None);
+            using TcpClient client = await server.AcceptTcpClientAsync().WaitAsync(TestLimits.Hang);
+            using var request = new StreamReader(client.GetStream());
+            Assert.Equal("GET /m HTTP/1.1", await request.ReadLineAsync());
+            await client.GetStream().WriteAsync(Encoding.ASCII.GetBytes($"HTTP/1.1 {status}\r\nContent-Length: {page.Length}\r\n\r\n{page}"));
+            return [.. Assert.Single(await measured).Values.Select(static v => v.Error.Length > 0 ? v.Error : FormattableString.Invariant($"{v.Value}"))];
+        }
+    }
 }
