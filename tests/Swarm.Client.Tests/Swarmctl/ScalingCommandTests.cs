@@ -7,9 +7,13 @@ using Swarm.Manager;
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Tests the commands for services that scale by themselves, with a manager.</summary>
-public sealed class ScalingCommandTests
+public sealed class ScalingCommandTests : IDisposable
 {
     private const string Create = "service create --name web --image nginx --no-resolve-image ";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("swarm-scaling-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
     [InlineData("--replicas 5..2", "the minimum of 5 replicas is above the maximum of 2")]
@@ -56,8 +60,7 @@ public sealed class ScalingCommandTests
     {
         const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
         await using TestManager manager = await TestManager.StartAsync();
-        using var directory = new TemporaryDirectory();
-        string path = directory.At("compose.yml");
+        string path = Path.Combine(_directory, "compose.yml");
         await File.WriteAllTextAsync(path, Compose);
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
         await DecideAsync(manager, 3, 7);
