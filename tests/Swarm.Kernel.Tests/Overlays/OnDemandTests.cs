@@ -76,6 +76,7 @@ public sealed class OnDemandTests : IAsyncDisposable
         await Eventually.TrueAsync(() => First.Networking.Clients.Take().ContainsKey(Id));
         await Eventually.TrueAsync(() => Count(First) == 0);
         Assert.Empty(First.Networking.Repair().Changes);
+        AssertNotRefused(client);
     }
 
     [Fact]
@@ -102,6 +103,15 @@ public sealed class OnDemandTests : IAsyncDisposable
         await stop.CancelAsync();
 
         await load.End.WaitAsync(TestLimits.Hang);
+        AssertNotRefused(client);
+    }
+
+    // IPVS refuses with ICMP. A client in the same kernel receives it during its call of connect, and then ignores it. Other clients would fail.
+    private static void AssertNotRefused(HostTask client)
+    {
+        string[][] icmp = client.Namespace.Run(static () => File.ReadLines("/proc/thread-self/net/snmp")
+            .Where(static l => l.StartsWith("Icmp:", StringComparison.Ordinal)).Select(static l => l.Split(' ')).ToArray());
+        Assert.Equal("0", icmp[1][Array.IndexOf(icmp[0], "InDestUnreachs")]);
     }
 
     private static long Count(OverlayHosts.Host host) => host.Networking.CountConnections(new HashSet<string> { Id }).GetValueOrDefault(Id);
