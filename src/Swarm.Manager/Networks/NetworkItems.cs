@@ -51,6 +51,7 @@ internal static class NetworkItems
             return null;
         }
 
+        item.ScalesToZero = ScalingSettings.Find(spec) is { Min: 0 };
         item.Ports.AddRange((service.Endpoint?.Ports ?? [])
             .Where(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress && p.PublishedPort != 0)
             .Select(port => ToPublishedPort(port, PublishOptions.Get(spec.Annotations, port))));
@@ -81,6 +82,12 @@ internal static class NetworkItems
             Hostname = GetHostname(task, node),
         };
         item.Networks.AddRange(task.Networks.Where(HasAddresses).Select(a => ToAddresses(a, withAliases: !hasService)));
+        if (ClientAddresses.IsInIngress(task) && ClientAddresses.WhyTranslated(node).Length == 0 && ClientAddresses.WhyTranslated(task).Length == 0)
+        {
+            item.AcceptsClientAddresses = true;
+            item.OtherRanges.AddRange(ClientAddresses.GetOtherRanges(task).Select(static r => r.ToString()));
+        }
+
         return new NetworkItem(new NetworkChange { Task = item });
     }
 
@@ -145,6 +152,7 @@ internal static class NetworkItems
     {
         Port = port,
         IsLocal = options.IsLocal,
+        IsTranslated = !options.KeepsAddress,
         HostAddress = options.HostAddress?.ToString() ?? "",
     };
 }

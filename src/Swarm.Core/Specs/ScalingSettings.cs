@@ -1,0 +1,183 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api;
+using Swarm.Specs;
+
+namespace Swarm.Core;
+
+/// <summary>The settings of a service that scales by itself. They are labels of the service. Immutable.</summary>
+/// <param name="Min">The minimum number of replicas.</param>
+/// <param name="Max">The maximum number of replicas, at least 1.</param>
+/// <param name="Targets">What the service scales on. At least one.</param>
+/// <param name="Window">The stabilisation window: the service keeps the highest number that it needed in this time.</param>
+/// <param name="MetricsPage">The address of the page with the metrics. Empty if the host programs supply them.</param>
+internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTarget> Targets, TimeSpan Window, string MetricsPage)
+{
+    /// <summary>The label with the range, such as "2..20". A service scales by itself while it has this label.</summary>
+    public const string ReplicasLabel = ScaledReplicas.RangeLabel;
+
+    /// <summary>The label with the targets, such as "cpu=70%,connections=100,metric=queue:50". Default: "cpu=80%".</summary>
+    public const string OnLabel = "swarm.scale.on";
+
+    /// <summary>The label with the stabilisation window, such as "30s". Default: 5 minutes.</summary>
+    public const string WindowLabel = "swarm.scale.window";
+
+    /// <summary>The label with the address of a page in Prometheus's format.</summary>
+    public const string PageLabel = "swarm.scale.metrics-page";
+
+    private const int MaxTargets = 8;
+    private const string GatewayLabelPrefix = "swarm.gateway.";
+
+    /// <summary>Gets whether the nodes must count the connections to the service.</summary>
+    public bool CountsConnections => Min == 0 || Targets.Any(static t => t.Source == ScalingTarget.Connections);
+
+    /// <summary>Gets whether each task has its own page with metrics. Otherwise a metric is the total of the service.</summary>
+    public bool HasPageInTasks => IsPageInTasks(MetricsPage);
+
+    /// <summary>Gets whether an address means a page of each task, such as ":9090/metrics" or "/metrics".</summary>
+    public static bool IsPageInTasks(string address) => address is [':' or '/', ..];
+
+    /// <summary>Gets the settings of a service.</summary>
+    /// <returns>The settings. Null if the service does not scale, or if an older manager has accepted invalid labels.</returns>
+    public static ScalingSettings? Find(ServiceSpec? spec)
+    {
+        try
+        {
+            return LabelValues.Find(spec?.Annotations, ReplicasLabel) is null ? null : Parse(spec!);
+        }
+        catch (SwarmException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Gets and validates the settings of a service.</summary>
+    /// <returns>The settings. Null if the service does not scale.</returns>
+    /// <exception cref="SwarmException">InvalidArgument: a label has an invalid value. The message says what to use.</exception>
+    public static ScalingSettings? Parse(ServiceSpec spec)
+    {
+        IReadOnlyList<ScalingTarget> targets = ParseTargets(LabelValues.Find(spec.Annotations, OnLabel) ?? "cpu=80%");
+        string time = LabelValues.Find(spec.Annotations, WindowLabel) ?? "5m";
+        LabelValues.Require(
+            GoDuration.TryParse(time, out TimeSpan window) && window >= TimeSpan.Zero && window <= TimeSpan.FromHours(1),
+            $"the window for scaling is \"{time}\": use a duration from 0s to 1h, such as 5m");
+        if (LabelValues.Find(spec.Annotations, ReplicasLabel) is not { } range)
+        {
+            return null;
+        }
+
+        (int min, int max) = ParseRange(range);
+        LabelValues.Require(spec.Replicated is not null, "only a replicated service can scale by itself: remove the range of replicas");
+        return new ScalingSettings(min, max, targets, window, LabelValues.Find(spec.Annotations, PageLabel) ?? "");
+    }
+
+    /// <summary>Validates the labels of a service, and checks that the service can scale with them.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the message says what to change.</exception>
+    public static void Validate(ServiceSpec spec)
+    {
+        if (Parse(spec) is not { } settings)
+        {
+            return;
+        }
+
+        string page = settings.MetricsPage;
+        LabelValues.Require(
+            page.Length == 0 || (Uri.TryCreate(settings.HasPageInTasks ? "http://task" + page : page, UriKind.Absolute, out Uri? url)
+                && url is { Scheme: "http" or "https", UserInfo: "" } && (!settings.HasPageInTasks || url.Host == "task") && page.Length <= 1000),
+            $"the page with metrics is \"{page}\": use :PORT/PATH for a page of each task, or a URL without a password for a page with totals");
+        LabelValues.Require(
+            spec.Task?.Resources is { Reservations.MemoryBytes: > 0 } or { Limits.MemoryBytes: > 0 }
+                || !settings.Targets.Any(static t => t is { Source: ScalingTarget.Memory, IsPercent: true }),
+            "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m");
+
+        // Otherwise the service would stop while it has clients, or would never start again.
+        bool hasAddress = spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Count > 0);
+        bool hasTotal = !settings.HasPageInTasks && settings.Targets.Any(static t => t.Metric is not null);
+        bool hasGateway = spec.Annotations.Labels.Keys.Any(static label => label.StartsWith(GatewayLabelPrefix, StringComparison.Ordinal));
+        LabelValues.Require(
+            settings.Min > 0 || hasAddress || hasTotal || hasGateway,
+            "nothing can start the service after it has scaled to 0: publish a port, add a network with a virtual address, or use a minimum of 1");
+        LabelValues.Require(
+            !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
+            "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target");
+        LabelValues.Require(
+            hasAddress || hasGateway || !settings.Targets.Any(static t => t.Source == ScalingTarget.Connections),
+            "nodes count only connections to a published port or a virtual address: add one without the endpoint mode dnsrr, or use another target");
+        LabelValues.Require(
+            settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
+            "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1");
+    }
+
+    private static (int Min, int Max) ParseRange(string text)
+    {
+        (int min, int max) = ScaledReplicas.ParseRange(text) ?? default;
+        LabelValues.Require(min <= max, $"the minimum of {min} replicas is above the maximum of {max}: write the smaller number first");
+        LabelValues.Require(max > 0, $"the range of replicas is \"{text}\": use MIN..MAX with a maximum of at least 1, such as 2..20");
+        return (min, max);
+    }
+
+    private static ScalingTarget[] ParseTargets(string text)
+    {
+        ScalingTarget[] targets = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ScalingTarget.Parse)];
+        LabelValues.Require(targets.Length <= MaxTargets, $"the service scales on {targets.Length} targets: use at most {MaxTargets}");
+        LabelValues.Require(
+            targets.DistinctBy(static t => t.Source).Count() == targets.Length, $"the targets \"{text}\" name a source twice: keep one of them");
+        return targets;
+    }
+}
+
+/// <summary>The value that each task of a service should have on average.</summary>
+/// <param name="Source">"cpu", "memory", "connections", or "metric=" and a name.</param>
+/// <param name="Value">The target: percent, bytes, connections, or the unit of the metric. Greater than 0.</param>
+/// <param name="IsPercent">Whether the value is a share of the reservation, else of the limit, else of one core.</param>
+internal sealed record ScalingTarget(string Source, double Value, bool IsPercent)
+{
+    public const string Cpu = "cpu";
+    public const string Memory = "memory";
+    public const string Connections = "connections";
+    public const string MetricPrefix = "metric=";
+
+    /// <summary>Gets the name of the metric. Null for the other sources.</summary>
+    public string? Metric => Source.StartsWith(MetricPrefix, StringComparison.Ordinal) ? Source[MetricPrefix.Length..] : null;
+
+    /// <summary>Parses a target such as "cpu=70%".</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the text is not a valid target.</exception>
+    public static ScalingTarget Parse(string text)
+    {
+        // The names of Prometheus's metrics can contain colons.
+        bool isMetric = text.StartsWith(MetricPrefix, StringComparison.Ordinal);
+        int end = isMetric ? text.LastIndexOf(':') : text.IndexOf('=', StringComparison.Ordinal);
+        (string source, string number) = end < 0 ? ("", "") : (text[..end], text[(end + 1)..]);
+        bool isPercent = number.EndsWith('%');
+        double? value = (source, isPercent) switch
+        {
+            (Cpu or Memory, true) => ParseNumber(number[..^1]),
+            (Memory, false) => ParseBytes(number),
+            (Connections, false) => ParseNumber(number),
+            (_, false) when isMetric && end > 0 && IsName(source[MetricPrefix.Length..]) => ParseNumber(number),
+            _ => null,
+        };
+        LabelValues.Require(
+            value is not null, $"cannot scale on \"{text}\": use cpu=70%, memory=80%, memory=512m, connections=100 or metric=NAME:50");
+        LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use the value above 0 that each task should have");
+        return new ScalingTarget(source, value.GetValueOrDefault(), isPercent);
+    }
+
+    private static bool IsName(string name) =>
+        name.Length is > 0 and <= 200 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or ':' or '.' or '-');
+
+    private static double? ParseNumber(string text) =>
+        double.TryParse(text, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out double value) && double.IsFinite(value) ? value : null;
+
+    private static double? ParseBytes(string text)
+    {
+        try
+        {
+            return SpecText.ParseBytes(text);
+        }
+        catch (SwarmException)
+        {
+            return null;
+        }
+    }
+}
