@@ -15,6 +15,7 @@ using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Login;
 using Swarm.Dashboard.Logs;
 using Swarm.Dashboard.Shell;
+using Swarm.Rpc;
 
 namespace Swarm.Dashboard;
 
@@ -32,17 +33,20 @@ internal sealed class DashboardServer
     private readonly ClientSessions _sessions;
     private readonly StreamLimits _streams;
     private readonly LiveFeed _feed;
+    private readonly LoadHistory _load;
     private readonly StoryReader _stories;
+    private readonly ClusterReader _cluster;
     private readonly ActionRunner _actions;
 
-    public DashboardServer(SwarmClient client, SwarmDashboardOptions options, TimeProvider time, ILogger logger)
+    public DashboardServer(SwarmClient client, SwarmDashboardOptions options, LoadHistory load, TimeProvider time, ILogger logger)
     {
-        (_client, _time, _logger) = (client, time, logger);
+        (_client, _load, _time, _logger) = (client, load, time, logger);
         _access = new DashboardAccess(options);
         _sessions = new ClientSessions(client, time);
         _streams = new StreamLimits(options, _sessions, time);
         _feed = new LiveFeed(client, time, logger);
         _stories = new StoryReader(client.AcceptEarlierState(), _feed);
+        _cluster = new ClusterReader(client.AcceptEarlierState());
         _actions = new ActionRunner(client, new ImageResolver(options.RegistryTimeout, time: time), time);
     }
 
@@ -92,6 +96,22 @@ internal sealed class DashboardServer
     public async Task GetTaskAsync(HttpContext http) => await ApiResponse.WriteAsync(
         http, await _stories.ReadTaskAsync(GetId(http), http.RequestAborted), DashboardJson.Default.SlotDetails);
 
+    public async Task GetObjectsAsync(HttpContext http) =>
+        await ApiResponse.WriteAsync(http, await _cluster.ReadObjectsAsync(http.RequestAborted), DashboardJson.Default.ClusterObjects);
+
+    public async Task GetChangesAsync(HttpContext http)
+    {
+        int count = GetNumber(http, "count", ChangeRecords.MaxRecords, ChangeRecords.MaxRecords);
+        IReadOnlyList<ChangeRow> changes = await _cluster.ReadChangesAsync(count, await _access.CanChangeAsync(http), http.RequestAborted);
+        await ApiResponse.WriteAsync(http, changes, DashboardJson.Default.IReadOnlyListChangeRow);
+    }
+
+    public async Task GetOverviewAsync(HttpContext http)
+    {
+        DateTimeOffset now = _time.GetUtcNow();
+        await ApiResponse.WriteAsync(http, await _cluster.ReadOverviewAsync(now, _load.Read(now), http.RequestAborted), DashboardJson.Default.Overview);
+    }
+
     public Task ReadLogsAsync(HttpContext http)
     {
         var selector = new LogSelector();
@@ -103,14 +123,7 @@ internal sealed class DashboardServer
             throw new SwarmException(SwarmErrorCode.InvalidArgument, "the request needs the id of a service, a task or a node");
         }
 
-        string text = http.Request.Query["tail"].ToString();
-        int tail = DefaultTail;
-        if (text.Length > 0 && (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out tail) || tail > MaxTail))
-        {
-            throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'tail' must be a number from 0 to {MaxTail}");
-        }
-
-        var feed = new LogFeed(_client, selector, tail, _time);
+        var feed = new LogFeed(_client, selector, GetNumber(http, "tail", DefaultTail, MaxTail), _time);
         return _streams.RunAsync(http, stop => ApiResponse.WriteAsync(http, feed.ReadAsync(stop)));
     }
 
@@ -126,7 +139,7 @@ internal sealed class DashboardServer
     {
         await _access.RequireChangeAsync(http);
         ActionRequest request = await ApiRequest.ReadAsync(http, DashboardJson.Default.ActionRequest);
-        ActionResult result = await _actions.RunAsync(request, http.RequestAborted);
+        ActionResult result = await _actions.RunAsync(request, new CallOrigin("dashboard", http.User.Identity?.Name ?? ""), http.RequestAborted);
         DashboardLog.ClusterChanged(_logger, DashboardAccess.NameOf(http.User.Identity), result.Message);
         await ApiResponse.WriteAsync(http, result, DashboardJson.Default.ActionResult);
     }
@@ -157,6 +170,10 @@ internal sealed class DashboardServer
     private static bool HasRequiredName(HttpContext http) =>
         http.GetEndpoint()?.Metadata.GetMetadata<IHostMetadata>() is { Hosts: { Count: > 0 } hosts }
         && hosts.All(static host => new HostString(host).Host != "*");
+
+    private static int GetNumber(HttpContext http, string name, int usual, int max) => http.Request.Query[name].ToString() is not { Length: > 0 } text ? usual
+        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number) && number <= max ? number
+        : throw new SwarmException(SwarmErrorCode.InvalidArgument, $"'{name}' must be a number from 0 to {max}");
 
     private static string GetId(HttpContext http) => (string)http.Request.RouteValues["id"]!;
 }

@@ -4,10 +4,12 @@ using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Swarm.Client;
 using Swarm.Dashboard;
 using Swarm.Dashboard.Http;
+using Swarm.Dashboard.Live;
 using Swarm.Dashboard.Login;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -58,8 +60,14 @@ public static class SwarmDashboardEndpointExtensions
         ILogger logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(DashboardServer).FullName!);
 
         // The client of a node can be created only when the host starts.
-        var server = new Lazy<DashboardServer>(() => new DashboardServer(
-            services.GetRequiredService<SwarmClient>(), options, services.GetService<TimeProvider>() ?? TimeProvider.System, logger));
+        TimeProvider time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+        LoadHistory load = services.GetService<LoadHistory>() ?? new LoadHistory();
+        var server = new Lazy<DashboardServer>(() => new DashboardServer(services.GetRequiredService<SwarmClient>(), options, load, time, logger));
+        if (services.GetService<IHostApplicationLifetime>() is { } host)
+        {
+            host.ApplicationStarted.Register(() => _ = load.RunAsync(services.GetRequiredService<SwarmClient>, time, host.ApplicationStopping));
+        }
+
         RouteGroupBuilder group = endpoints.MapGroup(path.TrimEnd('/'));
         IEndpointConventionBuilder conventions = group;
         conventions.Finally(endpoint => RequireUser(endpoint, services));
@@ -86,6 +94,9 @@ public static class SwarmDashboardEndpointExtensions
         api.MapGet("/live", Handle(static (s, http) => s.FollowAsync(http)));
         api.MapGet("/services/{id}", Handle(static (s, http) => s.GetServiceAsync(http)));
         api.MapGet("/tasks/{id}", Handle(static (s, http) => s.GetTaskAsync(http)));
+        api.MapGet("/overview", Handle(static (s, http) => s.GetOverviewAsync(http)));
+        api.MapGet("/objects", Handle(static (s, http) => s.GetObjectsAsync(http)));
+        api.MapGet("/changes", Handle(static (s, http) => s.GetChangesAsync(http)));
         api.MapGet("/logs", Handle(static (s, http) => s.ReadLogsAsync(http)));
         api.MapPost("/actions/preview", Handle(static (s, http) => s.PreviewAsync(http)));
         api.MapPost("/actions", Handle(static (s, http) => s.ChangeAsync(http)));

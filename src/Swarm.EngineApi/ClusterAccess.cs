@@ -9,6 +9,7 @@ using Swarm.EngineApi.Http;
 using Swarm.EngineApi.Objects;
 using Swarm.Hosting;
 using Swarm.Manager;
+using Swarm.Rpc;
 using Swarm.Rpc.InMemory;
 using Swarm.Store;
 
@@ -31,7 +32,7 @@ internal sealed class ClusterAccess(SwarmNode node, TimeProvider time)
     public SwarmNode Node => node;
 
     /// <summary>Gets the client for all calls. It does not check that this node is a manager, so routes use <see cref="GetClient"/>.</summary>
-    public SwarmClient Client { get; } = new(node.Client.Invoker.Intercept(new DirectRequests()), time);
+    public SwarmClient Client { get; } = new(new CallOrigin("Docker API").AddTo(node.Client.Invoker).Intercept(new DirectRequests()), time);
 
     /// <summary>Gets whether this node can read and change the cluster.</summary>
     public bool IsManager => NodeStates.FindProblem(node.Status) is null;

@@ -14,7 +14,7 @@ namespace Swarm.Manager.ControlApi;
 internal static class ReservedKinds
 {
     private static readonly string[] Kinds =
-        [ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind];
+        [ChangeRecords.Kind, ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind];
 
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
     /// <param name="kind">The kind. Upper and lower case do not matter.</param>

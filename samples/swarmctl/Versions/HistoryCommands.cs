@@ -23,12 +23,15 @@ internal static class HistoryCommands
             IReadOnlyDictionary<string, string> names = await ReadNamesAsync(run, history);
             run.PrintList(flags, history.Revisions, static r => r.Number.ToString(CultureInfo.InvariantCulture), () =>
             {
-                var table = new TextTable(TextTable.ListGap, "Revision", "Created", "Changes");
+                var table = new TextTable(TextTable.ListGap, "Revision", "Created", "By", "Changes");
                 ServiceRevision? before = null;
                 foreach (ServiceRevision revision in history.Revisions)
                 {
+                    // After a rollback, the author has changed an earlier revision.
+                    before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
                     string mark = revision.Number == history.Current ? " *" : "";
-                    table.Add($"{revision.Number}{mark}", Human.Ago(revision.CreatedAt, run.Now), Summarize(before, revision, names));
+                    string by = revision.RestoredBy.Length == 0 ? revision.Author : $"{revision.Author}; restored by {revision.RestoredBy}".TrimStart(';', ' ');
+                    table.Add($"{revision.Number}{mark}", Human.Ago(revision.CreatedAt, run.Now), by, Summarize(before, revision, names));
                     before = revision;
                 }
 
@@ -55,7 +58,7 @@ internal static class HistoryCommands
             IReadOnlyList<SpecChange> changes = history.Compare(before, after, await ReadNamesAsync(run, history));
             foreach (SpecChange change in changes)
             {
-                run.Output.WriteLine(Format(change));
+                run.Output.WriteLine(Format(change.Path, change));
             }
 
             if (changes.Count == 0)
@@ -72,12 +75,12 @@ internal static class HistoryCommands
     private static string Summarize(ServiceRevision? before, ServiceRevision revision, IReadOnlyDictionary<string, string> names) =>
         before?.Spec is null || revision.Spec is null
             ? ""
-            : string.Join("; ", SpecDifference.Between(before.Spec, revision.Spec, names).Select(Format));
+            : string.Join("; ", SpecDifference.Between(before.Spec, revision.Spec, names).Select(static c => Format(c.Name, c)));
 
-    private static string Format(SpecChange change) => change switch
+    private static string Format(string name, SpecChange change) => change switch
     {
-        { Before: null } => $"{change.Path}: added {change.After}",
-        { After: null } => $"{change.Path}: removed {change.Before}",
-        _ => $"{change.Path}: {change.Before} -> {change.After}",
+        { Before: null } => $"{name}: added {change.After}",
+        { After: null } => $"{name}: removed {change.Before}",
+        _ => $"{name}: {change.Before} -> {change.After}",
     };
 }

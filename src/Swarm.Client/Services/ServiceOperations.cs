@@ -317,7 +317,7 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     {
         var request = new ListResourcesRequest
         {
-            Filters = new() { Kind = ServiceRevisions.Kind, NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id) } },
+            Filters = new() { NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id), ChangeRecords.GetNamePrefix(service.Id) } },
         };
         ListResourcesResponse stored = await CallAsync(
             Control.ListResourcesAsync(request, cancellationToken: cancellationToken));

@@ -33,9 +33,9 @@ public sealed class ServiceHistory
 
     /// <summary>Reads the history from stored objects.</summary>
     /// <param name="service">The service.</param>
-    /// <param name="resources">The resources of the cluster. Only those with revisions of this service are used.</param>
+    /// <param name="resources">The resources of the cluster. Only those with revisions and changes of this service are used.</param>
     /// <returns>The history.</returns>
-    public static ServiceHistory Of(Service service, IEnumerable<Resource> resources)
+    internal static ServiceHistory Of(Service service, IReadOnlyCollection<Resource> resources)
     {
         ArgumentNullException.ThrowIfNull(service);
         ArgumentNullException.ThrowIfNull(resources);
@@ -43,7 +43,18 @@ public sealed class ServiceHistory
             .Where(r => r.Kind == ServiceRevisions.Kind && ServiceRevisions.GetServiceId(r) == service.Id)
             .Select(ServiceRevisions.Read)
             .OfType<ServiceRevision>();
-        return new ServiceHistory(service, ServiceRevisions.Complete(service, stored));
+        IReadOnlyList<ServiceRevision> revisions = ServiceRevisions.Complete(service, stored);
+        var records = ChangeRecords.Read(resources).Where(r => r.Record.ObjectId == service.Id).ToList();
+        foreach (ServiceRevision revision in revisions)
+        {
+            // A service that never changed has no stored revision. Only the record of its creation has the author and the time.
+            revision.Author = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) ?? revision.Author;
+            revision.RestoredBy = ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: true) ?? "";
+            revision.CreatedAt ??= records.Find(r => r.Record.SpecVersion == revision.SpecVersion && r.Record.Action == ChangeRecord.Types.Action.Created)
+                .Resource?.Meta?.CreatedAt;
+        }
+
+        return new ServiceHistory(service, revisions);
     }
 
     /// <summary>Finds a revision.</summary>

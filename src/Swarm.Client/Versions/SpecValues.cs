@@ -92,7 +92,7 @@ internal sealed class SpecValues
         };
         if (nested is null)
         {
-            _values.Add((path, Format(value)));
+            _values.Add((path, value is long number ? FormatAmount(path, number) : Format(value)));
             return;
         }
 
@@ -115,6 +115,17 @@ internal sealed class SpecValues
         _ => Convert.ToDouble(value, CultureInfo.InvariantCulture) == 0,
     };
 
+    // The texts are exact, because two different values must not look equal.
+    private static string FormatAmount(string path, long value) =>
+        path.EndsWith(".nano_cpus", StringComparison.Ordinal) ? (value / 1e9m).ToString("0.#########", CultureInfo.InvariantCulture)
+        : path.EndsWith(".memory_bytes", StringComparison.Ordinal) && value % (1 << 20) == 0 ? Format(value >> 20) + " MiB"
+        : Format(value);
+
+    private static string FormatPort(PortConfig port) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"{port.PublishedPort}:{port.TargetPort}/{port.Protocol.ToString().ToLowerInvariant()}"
+            + $"{(port.PublishMode == PortConfig.Types.PublishMode.Host ? " host" : "")} {port.Name}").TrimEnd();
+
     private static string Format(object? value) => value switch
     {
         null => "",
@@ -122,6 +133,7 @@ internal sealed class SpecValues
         bool flag => flag ? "true" : "false",
         ByteString bytes => $"{bytes.Length} bytes",
         Duration duration => duration.ToTimeSpan().TotalSeconds.ToString("0.#######", CultureInfo.InvariantCulture) + "s",
+        PortConfig port => FormatPort(port),
         IMessage message => JsonFormatter.ToDiagnosticString(message),
         System.Enum name => name.ToString(),
         IFormattable number => number.ToString(null, CultureInfo.InvariantCulture),

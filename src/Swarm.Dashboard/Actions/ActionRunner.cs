@@ -24,11 +24,11 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
     public async Task<ActionPreview> PreviewAsync(ActionRequest request, CancellationToken cancellationToken) =>
         (await PlanAsync(request, cancellationToken)).Preview;
 
-    /// <summary>Executes an action.</summary>
+    /// <summary>Executes an action. The managers record its origin.</summary>
     /// <exception cref="SwarmException">
     /// OutOfSequence: the object has changed since the preview. Other codes: the action is not possible, or a call failed.
     /// </exception>
-    public async Task<ActionResult> RunAsync(ActionRequest request, CancellationToken cancellationToken)
+    public async Task<ActionResult> RunAsync(ActionRequest request, CallOrigin origin, CancellationToken cancellationToken)
     {
         PlannedAction plan = await PlanAsync(request, cancellationToken);
         if (request.Version != plan.Preview.Version)
@@ -38,7 +38,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
 
         try
         {
-            await SendAsync(plan.Request, cancellationToken);
+            await SendAsync(origin.AddTo(client.Invoker), plan.Request, cancellationToken);
         }
         catch (RpcException e)
         {
@@ -49,9 +49,9 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
         return new ActionResult(plan.Result);
     }
 
-    private async Task SendAsync(IMessage request, CancellationToken cancellationToken)
+    private static async Task SendAsync(CallInvoker invoker, IMessage request, CancellationToken cancellationToken)
     {
-        var control = new Control.ControlClient(client.Invoker);
+        var control = new Control.ControlClient(invoker);
         switch (request)
         {
             case UpdateServiceRequest update:
@@ -61,7 +61,7 @@ internal sealed class ActionRunner(SwarmClient client, ImageResolver images, Tim
                 await control.UpdateNodeAsync(update, cancellationToken: cancellationToken);
                 break;
             case RollBackToRevisionRequest rollback:
-                await new Revisions.RevisionsClient(client.Invoker).RollBackAsync(rollback, cancellationToken: cancellationToken);
+                await new Revisions.RevisionsClient(invoker).RollBackAsync(rollback, cancellationToken: cancellationToken);
                 break;
             default:
                 throw new InvalidOperationException($"no method accepts {request.Descriptor.Name}");

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Client;
+
 namespace Swarm.Dashboard.Contract;
 
 /// <summary>The response to <c>GET api/services/ID</c>: everything about a service that is not in the live stream.</summary>
@@ -29,20 +31,35 @@ internal sealed record ServiceDetails(
 /// <summary>A setting of a service.</summary>
 /// <param name="Name">The name, for example <c>task.container.image</c>. A list has one setting for each of its values.</param>
 /// <param name="Value">The value. For users who may only read, an environment variable has no value, only its name.</param>
-internal sealed record Setting(string Name, string Value);
+internal sealed record Setting(string Name, string Value)
+{
+    /// <summary>Gets the name for people, for example "image".</summary>
+    public string Label => SpecFieldNames.Of(Name);
+}
 
 /// <summary>Earlier or current settings of a service.</summary>
 /// <param name="Number">The number. Later settings have a higher number.</param>
 /// <param name="IsCurrent">True if the service has these settings now. After a rollback, they do not have the highest number.</param>
 /// <param name="At">The time when the service got these settings first. Null if it is unknown.</param>
 /// <param name="Changes">The differences to the revision before. Empty for the oldest revision.</param>
-internal sealed record Revision(ulong Number, bool IsCurrent, DateTimeOffset? At, IReadOnlyList<SettingChange> Changes);
+internal sealed record Revision(ulong Number, bool IsCurrent, DateTimeOffset? At, IReadOnlyList<SettingChange> Changes)
+{
+    /// <summary>Gets the caller who made the change, in words. Null if it is unknown.</summary>
+    public string? Author { get; init; }
+
+    /// <summary>Gets the caller who last returned the service to these settings. Null if none is known.</summary>
+    public string? RestoredBy { get; init; }
+}
 
 /// <summary>A difference between two settings of a service.</summary>
 /// <param name="Name">The name of the setting, for example <c>task.container.image</c>.</param>
 /// <param name="Before">The old value. Null if there was none.</param>
 /// <param name="After">The new value. Null if there is none.</param>
-internal sealed record SettingChange(string Name, string? Before, string? After);
+internal sealed record SettingChange(string Name, string? Before, string? After)
+{
+    /// <summary>Gets the name for people, for example "image".</summary>
+    public string Label => SpecFieldNames.Of(Name);
+}
 
 /// <summary>
 /// The story of a slot: why its task does not run, and how earlier tasks ended. Also the response to <c>GET api/tasks/ID</c>.

@@ -83,6 +83,9 @@ internal sealed record ServiceRow(string Id, string Name, string Mode, string Wo
     /// <summary>Gets whether an update or a rollback is in progress.</summary>
     public bool IsUpdating { get; init; }
 
+    /// <summary>Gets the time when the last update or rollback ended, or started if it has not ended. Null if there was none.</summary>
+    public DateTimeOffset? UpdateAt { get; init; }
+
     /// <summary>Gets whether the service has previous settings, so that a rollback is possible.</summary>
     public bool CanRollBack { get; init; }
 

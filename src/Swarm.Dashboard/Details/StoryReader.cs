@@ -62,6 +62,8 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
         ServiceRevision? before = null;
         foreach (ServiceRevision revision in history.Revisions)
         {
+            // After a rollback, the author has changed an earlier revision.
+            before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
             IReadOnlyList<SettingChange> changes = before?.Spec is { } old && revision.Spec is { } spec
                 ? SettingChanges.Between(old, spec)
                 : [];
@@ -69,7 +71,11 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
                 revision.Number,
                 revision.Number == history.Current,
                 revision.CreatedAt.ToTime(),
-                showsValues ? changes : SettingChanges.WithoutValues(changes)));
+                showsValues ? changes : SettingChanges.WithoutValues(changes))
+            {
+                Author = Texts.OrNull(revision.Author),
+                RestoredBy = Texts.OrNull(revision.RestoredBy),
+            });
             before = revision;
         }
 

@@ -23,6 +23,7 @@ internal static class ServiceRows
             Running = progress.Running,
             Updated = progress.Updated,
             IsUpdating = service.UpdateStatus?.State is State.Updating or State.RollbackStarted,
+            UpdateAt = service.UpdateStatus?.CompletedAt.ToTime() ?? service.UpdateStatus?.StartedAt.ToTime(),
             CanRollBack = service.PreviousSpec is not null,
             Reason = Texts.OrNull(progress.Reason),
             Stack = service.Spec?.Annotations?.Labels.TryGetValue(ObjectNaming.StackLabel, out string? stack) == true ? Texts.OrNull(stack) : null,

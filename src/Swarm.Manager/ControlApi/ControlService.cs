@@ -77,7 +77,8 @@ internal sealed class ControlService : Control.ControlBase
                 NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole, _options.CanChangeManagers, _managers.Members);
                 return Update(tx, stored.WithSpec(request.Spec));
             },
-            (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) });
+            (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) },
+            request.NodeId);
     }
 
     public override Task<RemoveNodeResponse> RemoveNode(RemoveNodeRequest request, ServerCallContext context) =>
@@ -143,7 +144,9 @@ internal sealed class ControlService : Control.ControlBase
                 PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
                 return Update(tx, updated);
             },
-            static (Service o) => new UpdateServiceResponse { Service = o });
+            static (Service o) => new UpdateServiceResponse { Service = o },
+            request.ServiceId,
+            rollback);
     }
 
     /// <inheritdoc/>
@@ -170,9 +173,12 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<RemoveNetworkResponse> RemoveNetwork(RemoveNetworkRequest request, ServerCallContext context)
     {
         RequireId<Network>(request.NetworkId + request.Name);
+        var changes = new ChangeRecorder(context);
         return SubmitAsync<RemoveNetworkResponse>(nameof(RemoveNetwork), context, tx =>
         {
-            NetworkCommands.Remove(tx, ReadNetwork(tx, request.NetworkId, request.Name));
+            Network network = ReadNetwork(tx, request.NetworkId, request.Name);
+            NetworkCommands.Remove(tx, network);
+            changes.Add(tx, network, null);
             return static _ => new RemoveNetworkResponse();
         });
     }
@@ -210,7 +216,8 @@ internal sealed class ControlService : Control.ControlBase
                 Cluster changed = ClusterCommands.Change(stored, request.Spec, root, worker, manager, tx.Now.ToDateTimeOffset());
                 return Update(tx, changed.WithUnlockKeys(ClusterKeys.Change(stored, ClusterKeys.IsLocked(changed), rotation.ManagerUnlockKey, unlock)));
             },
-            static (Cluster o) => new UpdateClusterResponse { Cluster = Redaction.Cluster(o) });
+            static (Cluster o) => new UpdateClusterResponse { Cluster = Redaction.Cluster(o) },
+            request.ClusterId);
     }
 
     public override async Task<GetSecretResponse> GetSecret(GetSecretRequest request, ServerCallContext context) =>
@@ -235,7 +242,8 @@ internal sealed class ControlService : Control.ControlBase
         return WriteAsync(
             context,
             tx => Update(tx, SecretAndConfigCommands.Update(ReadForUpdate<Secret>(tx, request.SecretId, request.SecretVersion), request.Spec!)),
-            static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) });
+            static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) },
+            request.SecretId);
     }
 
     public override Task<RemoveSecretResponse> RemoveSecret(RemoveSecretRequest request, ServerCallContext context) =>
@@ -263,7 +271,8 @@ internal sealed class ControlService : Control.ControlBase
         return WriteAsync(
             context,
             tx => Update(tx, SecretAndConfigCommands.Update(ReadForUpdate<Config>(tx, request.ConfigId, request.ConfigVersion), request.Spec!)),
-            static (Config o) => new UpdateConfigResponse { Config = o });
+            static (Config o) => new UpdateConfigResponse { Config = o },
+            request.ConfigId);
     }
 
     public override Task<RemoveConfigResponse> RemoveConfig(RemoveConfigRequest request, ServerCallContext context) =>
@@ -312,7 +321,8 @@ internal sealed class ControlService : Control.ControlBase
         return WriteAsync(
             context,
             tx => Update(tx, ResourceCommands.Update(ReadForUpdate<Resource>(tx, request.ResourceId, request.ResourceVersion), request)),
-            static (Resource o) => new UpdateResourceResponse { Resource = o });
+            static (Resource o) => new UpdateResourceResponse { Resource = o },
+            request.ResourceId);
     }
 
     public override Task<RemoveResourceResponse> RemoveResource(RemoveResourceRequest request, ServerCallContext context) =>
@@ -337,7 +347,8 @@ internal sealed class ControlService : Control.ControlBase
         return WriteAsync(
             context,
             tx => Update(tx, VolumeCommands.Update(ReadForUpdate<Volume>(tx, request.VolumeId, request.VolumeVersion), request.Spec!)),
-            static (Volume o) => new UpdateVolumeResponse { Volume = o });
+            static (Volume o) => new UpdateVolumeResponse { Volume = o },
+            request.VolumeId);
     }
 
     public override Task<RemoveVolumeResponse> RemoveVolume(RemoveVolumeRequest request, ServerCallContext context) =>
@@ -362,12 +373,23 @@ internal sealed class ControlService : Control.ControlBase
     // The write returns the id of its object. The response contains this object after its log entry was committed. If a later command in
     // the same entry removed the object, the response contains the object that this command wrote.
     private Task<TResponse> WriteAsync<T, TResponse>(
-        ServerCallContext context, Func<IStoreTransaction, string> write, Func<T, TResponse> respond, [CallerMemberName] string name = "")
-        where T : class, IStoreObject => SubmitAsync<TResponse>(name, context, tx =>
+        ServerCallContext context,
+        Func<IStoreTransaction, string> write,
+        Func<T, TResponse> respond,
+        string? changedId = null,
+        bool isRollback = false,
+        [CallerMemberName] string name = "")
+        where T : class, IStoreObject
+    {
+        var changes = new ChangeRecorder(context);
+        return SubmitAsync<TResponse>(name, context, tx =>
         {
+            T? before = changedId is null ? null : tx.Get<T>(changedId);
             T written = tx.Get<T>(write(tx))!;
+            changes.Add(tx, before, written, isRollback);
             return state => respond(state.Get<T>(written.Id) ?? written);
         });
+    }
 
     private Task<TResponse> RemoveAsync<T, TResponse>(
         string id, ServerCallContext context, Action<IStoreTransaction, T> remove, [CallerMemberName] string name = "")
@@ -375,9 +397,12 @@ internal sealed class ControlService : Control.ControlBase
         where TResponse : new()
     {
         RequireId<T>(id);
+        var changes = new ChangeRecorder(context);
         return SubmitAsync<TResponse>(name, context, tx =>
         {
-            remove(tx, Read<T>(tx, id));
+            T stored = Read<T>(tx, id);
+            remove(tx, stored);
+            changes.Add(tx, stored, null);
             return static _ => new TResponse();
         });
     }

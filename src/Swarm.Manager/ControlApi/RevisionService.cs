@@ -28,6 +28,7 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
     public override Task<RollBackToRevisionResponse> RollBack(RollBackToRevisionRequest request, ServerCallContext context)
     {
         RequestedObjects.RequireId<Service>(request.ServiceId);
+        var changes = new ChangeRecorder(context);
         return _writer.SubmitAsync<RollBackToRevisionResponse>(
             "RollBackToRevision",
             tx =>
@@ -38,6 +39,7 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
                 {
                     PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
                     tx.Update(updated);
+                    changes.Add(tx, stored, updated, isRollback: true);
                 }
 
                 Service written = tx.Get<Service>(stored.Id)!;

@@ -17,6 +17,9 @@ namespace Swarm.Orchestration;
 /// </remarks>
 internal static class RevisionHistory
 {
+    // The author of a change without a caller, for example after a new version of a secret.
+    private const string Managers = "the managers";
+
     /// <summary>Gets the complete history of a service.</summary>
     /// <returns>The revisions, ordered by number.</returns>
     public static IReadOnlyList<ServiceRevision> Read(IStoreReader state, Service service)
@@ -63,6 +66,21 @@ internal static class RevisionHistory
         return history;
     }
 
+    /// <summary>Copies the authors from the records of changes to the stored revisions of a service, because revisions stay longer.</summary>
+    public static void StoreAuthors(IStoreTransaction tx, string serviceId)
+    {
+        var records = ChangeRecords.Read(tx.ByNamePrefix<Resource>(ChangeRecords.GetNamePrefix(serviceId))).ToList();
+        foreach (Resource stored in tx.ByNamePrefix<Resource>(ServiceRevisions.GetNamePrefix(serviceId)).ToList())
+        {
+            if (stored.Kind == ServiceRevisions.Kind && ServiceRevisions.Read(stored) is { Author: "" or Managers } revision
+                && ChangeRecords.FindAuthor(records, revision.SpecVersion, isRollback: false) is { } author)
+            {
+                revision.Author = author;
+                tx.Update(stored.WithPayload(Any.Pack(revision)));
+            }
+        }
+    }
+
     /// <summary>
     /// Gets the newest versions of secrets and configs that the managers have selected for a service so far. The keys come from
     /// <see cref="DataVersions.GetKey(ResourceType, string)"/>.
@@ -88,6 +106,8 @@ internal static class RevisionHistory
             Number = history.Count == 0 ? 1 : history[^1].Number + 1,
             SpecVersion = after.SpecVersion.Index,
             CreatedAt = tx.Now,
+            Author = Managers,
+            BasedOn = ServiceRevisions.FindCurrent(before, history)?.Number ?? 0,
             Spec = spec.CalculateSize() <= ServiceRevisions.MaxSpecBytes ? spec : null,
         };
         foreach ((string key, string id) in DataVersions.GetSelected(tx, before, after))

@@ -21,6 +21,10 @@ internal static class ServerCallContextExtensions
             : throw new InvalidOperationException("this call has no caller identity. Serve the service with RpcServer.");
     }
 
+    /// <summary>Gets the identity of the caller. Null if code calls the service directly, without a server.</summary>
+    public static ICallerIdentity? FindCaller(this ServerCallContext context) =>
+        context.UserState.TryGetValue(Key, out object? caller) ? (ICallerIdentity)caller : null;
+
     /// <summary>Sets the identity of the caller. Interceptors for authorization use it, and tests that call a service directly.</summary>
     public static void SetCaller(this ServerCallContext context, ICallerIdentity caller)
     {

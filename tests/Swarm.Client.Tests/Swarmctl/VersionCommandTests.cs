@@ -17,8 +17,8 @@ public sealed class VersionCommandTests
         await manager.CtlAsync("service", "update", "web", "--replicas", "3");
 
         string history = (await manager.CtlAsync("service", "history", "web")).Succeeded().Output;
-        Assert.Matches(@"(?m)^2 .* task\.container\.image: web:1 -> web:2$", history);
-        Assert.Matches(@"(?m)^3 \* .* replicated\.replicas: 1 -> 3$", history);
+        Assert.Matches(@"(?m)^2 .* manager.*  image: web:1 -> web:2$", history);
+        Assert.Matches(@"(?m)^3 \* .* manager.*  replicas: 1 -> 3$", history);
         Assert.Equal("replicated.replicas: 1 -> 3\n", (await manager.CtlAsync("service", "diff", "web")).Succeeded().Output);
         Assert.Equal(
             "task.container.image: web:2 -> web:1\n",
@@ -26,7 +26,7 @@ public sealed class VersionCommandTests
 
         (await manager.CtlAsync("service", "rollback", "web", "--to", "1")).Succeeded();
         Assert.Equal("web:1", Assert.Single(manager.Writer.Committed.All<Service>()).Spec.Task.Container.Image);
-        Assert.Matches(@"(?m)^1 \* ", (await manager.CtlAsync("service", "history", "web")).Output);
+        Assert.Matches(@"(?m)^1 \* .* manager.*; restored by manager", (await manager.CtlAsync("service", "history", "web")).Output);
         Assert.Equal("1\n2\n3\n", (await manager.CtlAsync("service", "history", "web", "--quiet")).Output);
         (await manager.CtlAsync("service", "rollback", "web", "--to", "9")).FailedWith("its history has the revisions 1, 2, 3");
         (await manager.CtlAsync("service", "diff", "web", "--from", "9")).FailedWith("web has no revision 9");

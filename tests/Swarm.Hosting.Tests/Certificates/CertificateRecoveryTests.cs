@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Api.Objects;
 using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
@@ -67,7 +66,7 @@ public sealed class CertificateRecoveryTests : IAsyncDisposable
         SwarmNode[] all = [managers[0], managers[1], manager, worker];
         await _kit.WaitUntilAsync("all nodes trust the new root", () => Array.TrueForAll(all, n => n.Credentials.Current!.RootPem.Equals(root)));
         await _kit.WaitUntilAsync("all nodes are ready", () => Array.TrueForAll(all, static n => n.Status.IsReady));
-        await _kit.WaitUntilAsync("the managers forget the former root", () => !managers[0].Manager!.Writer.Committed.All<Resource>().Any());
+        await _kit.WaitUntilAsync("the managers forget the former root", () => !Swarm.Manager.FormerRoots.Exist(managers[0].Manager!.Writer.Committed));
         await _kit.WaitUntilAsync("all managers are reachable", () => managers[0].Manager!.ManagerStatuses.Members.Count(
             static m => m.Reachability == RaftMemberStatus.Types.Reachability.Reachable) == 3);
     }

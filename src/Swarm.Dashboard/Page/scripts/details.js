@@ -3,6 +3,7 @@ import { get } from './api.js';
 import { refresh } from './refresh.js';
 
 const minInterval = 2_000;
+const pollInterval = 10_000;
 const maxEntries = 20;
 const entries = new Map();
 
@@ -30,6 +31,9 @@ export function details(path, version) {
 
   return entry;
 }
+
+/** Gets data about which the live stream does not notify. It is requested again every 10 seconds. */
+export const polled = (path) => details(path, Math.floor(Date.now() / pollInterval));
 
 async function load(path, entry, version) {
   entry.isLoading = true;

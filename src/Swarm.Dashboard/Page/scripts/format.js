@@ -35,7 +35,8 @@ export function span(milliseconds) {
   if (minutes < 60) return `${minutes} min`;
   const hours = Math.floor(minutes / 60);
   if (hours < 48) return minutes % 60 ? `${hours} h ${minutes % 60} min` : `${hours} h`;
-  return `${Math.floor(hours / 24)} days`;
+  const whole = Math.floor(hours / 24);
+  return whole < 730 ? `${whole} days` : `${Math.floor(whole / 365)} years`;
 }
 
 /** Writes how long ago a time was: "3 min ago". */
@@ -43,6 +44,9 @@ export function ago(time, now = Date.now()) {
   const passed = now - new Date(time).getTime();
   return passed < 1500 ? 'now' : `${span(passed)} ago`;
 }
+
+/** Writes how long it is until a time: "in 3 min". */
+export const until = (time, now = Date.now()) => `in ${span(new Date(time).getTime() - now)}`;
 
 /** Writes a date and a time in the time zone of the browser. */
 export const dateTime = (time) => days.format(new Date(time));

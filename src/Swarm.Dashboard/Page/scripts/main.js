@@ -10,12 +10,15 @@ import { hideTip } from './parts/tip.js';
 import { onRefresh, refresh, refreshLater } from './refresh.js';
 import { route } from './router.js';
 import { onSignOut } from './session.js';
+import { changesView } from './views/changes.js';
 import { clusterView } from './views/cluster.js';
 import { missing } from './views/missing.js';
 import { nodeView } from './views/node.js';
 import { nodesView } from './views/nodes.js';
+import { networksView, secretsView, volumesView } from './views/objects.js';
 import { serviceView } from './views/service.js';
 import { servicesView } from './views/services.js';
+import { stackView, stacksView } from './views/stacks.js';
 import { taskView } from './views/task.js';
 import { topView } from './views/top.js';
 
@@ -60,6 +63,11 @@ function view({ name, parts }) {
   if (name === '') return clusterView();
   if (name === 'services') return parts.length > 0 ? serviceView(parts) : servicesView();
   if (name === 'nodes') return parts.length > 0 ? nodeView(parts) : nodesView();
+  if (name === 'stacks') return parts.length > 0 ? stackView(parts) : stacksView();
+  if (name === 'networks') return networksView();
+  if (name === 'secrets') return secretsView();
+  if (name === 'volumes') return volumesView();
+  if (name === 'changes') return changesView();
   if (name === 'tasks' && parts.length > 0) return taskView(parts);
   return missing('page', { title: 'Cluster', address: '#/' });
 }

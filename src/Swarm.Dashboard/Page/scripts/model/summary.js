@@ -59,3 +59,35 @@ export function findNotices(cluster) {
 
   return notices.sort((a, b) => (a.kind === b.kind ? byName(a.name, b.name) : a.kind === 'bad' ? -1 : 1));
 }
+
+const severities = { bad: 0, busy: 1, good: 2, idle: 3 };
+
+/** Orders states: problems first. */
+export const severityOf = (state) => severities[state.kind];
+
+/** Finds the stacks. A stack has the state of its worst service. The tasks of jobs do not count, because they end. */
+export function findStacks(cluster) {
+  const members = [...cluster.services.values()].filter((service) => service.stack).sort((a, b) => byName(a.name, b.name));
+  return [...Map.groupBy(members, (service) => service.stack)].map(([name, services]) => {
+    const sum = (value) => services.filter((service) => !isJob(service)).reduce((total, service) => total + service[value], 0);
+    const [state] = services.map((service) => healthOf(cluster, service)).sort((a, b) => severityOf(a) - severityOf(b));
+    return { id: name, name, services, state, mode: 'stack', running: sum('running'), desired: sum('desired'), usage: sumUsage(cluster, services) };
+  }).sort((a, b) => byName(a.name, b.name));
+}
+
+/** Adds up the last use of nodes or services. Undefined if the use of all of them is unknown. */
+export function sumUsage(cluster, objects) {
+  const known = objects.map((object) => cluster.usageOf(object.id)).filter(Boolean);
+  const sum = (value) => known.reduce((total, usage) => total + usage[value], 0);
+  return known.length > 0 ? { cpus: sum('cpus'), memoryBytes: sum('memoryBytes') } : undefined;
+}
+
+/** Puts items with the same key together, in the order of their first item. An item without a key stays alone. */
+export const groupEqual = (items, keyOf) => [...Map.groupBy(items, (item) => keyOf(item) || item).values()];
+
+/** Divides measurements where some are missing, so that a chart does not connect them. */
+export function splitAtGaps(points, step) {
+  const parts = [];
+  points.forEach((point, i) => i > 0 && new Date(point.at) - new Date(points[i - 1].at) <= step ? parts.at(-1).push(point) : parts.push([point]));
+  return parts;
+}

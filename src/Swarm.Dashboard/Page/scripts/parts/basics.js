@@ -2,9 +2,11 @@
 // Small parts that many pages use.
 
 import { h } from '../dom.js';
-import { ago, bytes, dateTime, number, percent, processors, span } from '../format.js';
+import { ago, byName, bytes, count, dateTime, number, percent, processors, span } from '../format.js';
 import { isJob, progressText } from '../model/states.js';
 import { to } from '../router.js';
+
+const maxNames = 4;
 
 /** Shows a state with its colour and form. */
 export const stateOf = ({ kind, text }) => h('span', { class: `state ${kind}` }, text);
@@ -72,3 +74,14 @@ export const empty = (...text) => h('p', { class: 'empty' }, text);
 
 /** Shows a panel with a title. */
 export const panel = (title, ...content) => h('section', { class: 'panel' }, title && h('header', null, h('h2', null, title)), content);
+
+/** Shows links to objects: "node-1, node-2, node-3 and 47 other nodes". */
+export function names(objects, noun, addressOf) {
+  const shown = objects.length <= maxNames ? objects.length : maxNames - 1;
+  const parts = [...objects].sort((a, b) => byName(a.name, b.name)).slice(0, shown).map((object) => h('a', { href: addressOf(object) }, object.name));
+  if (shown < objects.length) parts.push(count(objects.length - shown, `other ${noun}`));
+  return parts.map((part, i) => [i === 0 ? '' : i === parts.length - 1 ? ' and ' : ', ', part]);
+}
+
+/** Shows the data of a request, its error, or that it has not arrived yet. */
+export const loaded = ({ data, error }, show) => error ? h('p', { class: 'error' }, error.message) : data ? show(data) : empty('Loading…');

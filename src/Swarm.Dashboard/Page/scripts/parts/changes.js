@@ -1,16 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
+import { app } from '../app.js';
 import { h } from '../dom.js';
+import { to } from '../router.js';
+
+// A restart only increases a counter.
+const restartSetting = 'task.force_update';
+const actions = { rolledBack: 'rolled back' };
 
 /** Shows the settings of a service. */
-export const settingList = (settings) => h('dl', { class: 'changes' }, settings.map(({ name, value }) => [
-  h('dt', { class: 'mono' }, name), h('dd', { class: 'mono' }, value || '(empty)'),
+export const settingList = (settings) => h('dl', { class: 'changes' }, settings.map(({ name, label, value }) => [
+  h('dt', { title: name }, label), h('dd', { class: 'mono' }, value || '(empty)'),
 ]));
 
 /** Shows the differences between two settings of a service. */
-export const changeList = (changes) => h('dl', { class: 'changes' }, changes.map(({ name, before, after }) => [
-  h('dt', { class: 'mono' }, name),
+export const changeList = (changes) => h('dl', { class: 'changes' }, changes.map(({ name, label, before, after }) => [
+  h('dt', { title: name }, label),
   h('dd', { class: 'mono' },
     before !== undefined && h('del', null, h('span', { class: 'hidden-text' }, 'before: '), before || '(empty)'),
     before !== undefined && after !== undefined && ' → ',
     after !== undefined && h('ins', null, h('span', { class: 'hidden-text' }, 'after: '), after || '(empty)')),
 ]));
+
+/** Leaves out the counter of restarts. */
+export const withoutRestart = (changes) => changes.filter((change) => change.name !== restartSetting);
+
+/** Shows what somebody did: "changed service web". An object that still exists is a link. */
+export function deed({ action, kind, objectId, name, changes }) {
+  const exists = app.cluster.services.has(objectId) || app.cluster.nodes.has(objectId);
+  const verb = changes.length > 0 && withoutRestart(changes).length === 0 ? 'restarted' : actions[action] ?? action;
+  const address = kind === 'service' ? to('services', objectId, 'history') : to('nodes', objectId);
+  return [`${verb} ${kind} `, exists ? h('a', { href: address }, name) : name];
+}

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
-// Finds nodes, services and tasks by a part of their name or id. The key / selects the field.
+// Finds nodes, stacks, services and tasks by a part of their name or id. The key / selects the field.
 
 import { app } from '../app.js';
 import { h } from '../dom.js';
 import { byName } from '../format.js';
+import { findStacks } from '../model/summary.js';
 import { refresh } from '../refresh.js';
 import { go } from '../router.js';
 
@@ -23,7 +24,7 @@ export function findField() {
   return h('div', { class: 'find', role: 'search' },
     h('input', {
       type: 'search', id: 'find', role: 'combobox', autocomplete: 'off', spellcheck: 'false', placeholder: 'Find…',
-      'aria-label': 'Find a service, node or task', 'aria-expanded': String(results.length > 0), 'aria-controls': 'found',
+      'aria-label': 'Find a service, stack, node or task', 'aria-expanded': String(results.length > 0), 'aria-controls': 'found',
       'aria-autocomplete': 'list', 'aria-activedescendant': results.length > 0 ? `found-${selected}` : null, 'aria-keyshortcuts': '/',
       value: view.text,
       oninput: (event) => change({ text: event.target.value, selected: 0, isOpen: true }),
@@ -67,6 +68,7 @@ function find(words) {
     .sort((a, b) => byName(a.name, b.name));
   return [
     ...matches('services', 'service', cluster.services, (service) => service.name),
+    ...matches('stacks', 'stack', findStacks(cluster), (stack) => stack.name),
     ...matches('nodes', 'node', cluster.nodes, (node) => node.name),
     ...matches('tasks', 'task', cluster.tasks, (task) => cluster.nameOf(task)),
   ].slice(0, maxResults);

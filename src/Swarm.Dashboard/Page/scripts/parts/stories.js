@@ -2,12 +2,12 @@
 // Explains in words why tasks do not run, and how earlier tasks ended.
 
 import { h } from '../dom.js';
-import { byName, count } from '../format.js';
+import { count } from '../format.js';
+import { groupEqual } from '../model/summary.js';
 import { to } from '../router.js';
-import { lasting, when } from './basics.js';
+import { lasting, names, when } from './basics.js';
 
 const maxItems = 10;
-const maxNodes = 4;
 const maxSlots = 20;
 
 /** Explains one slot. */
@@ -17,24 +17,25 @@ export const slotStory = (slot) => h('li', { key: slot.name },
   attempts(slot.attempts),
   advice(slot.advice));
 
-/** Explains several slots. */
-export const slotStories = (slots) => [
-  slots.slice(0, maxSlots).map(slotStory),
-  slots.length > maxSlots && h('li', { class: 'muted', key: '' }, count(slots.length - maxSlots, 'other task')),
-];
+/** Explains several slots. Slots that wait for the same reasons have one explanation. */
+export function slotStories(slots) {
+  const groups = groupEqual(slots, (slot) =>
+    slot.condition === 'waiting' && slot.attempts.length === 0 && JSON.stringify([slot.summary, slot.obstacles, slot.advice]));
+  return [
+    groups.slice(0, maxSlots).map((group) => group.length === 1 ? slotStory(group[0]) : commonStory(group)),
+    groups.length > maxSlots && h('li', { class: 'muted', key: '' }, count(groups.slice(maxSlots).flat().length, 'other task')),
+  ];
+}
+
+const commonStory = (slots) => h('li', { key: slots[0].name },
+  h('p', null, names(slots, 'task', (slot) => to('tasks', slot.task)), `: each ${slots[0].summary}.`),
+  obstacles(slots[0].obstacles),
+  advice(slots[0].advice));
 
 /** Shows why nodes cannot run a task. Nodes with the same reason are together: in a large cluster, this is often true for all nodes. */
 export const obstacles = (list) => limited(
-  [...Map.groupBy(list, (obstacle) => obstacle.text)], 'reason', ([text, nodes]) => h('li', { key: text }, nodeNames(nodes), `: ${text}`));
-
-// "node-1, node-2, node-3 and 47 other nodes", with links.
-function nodeNames(nodes) {
-  const shown = nodes.length <= maxNodes ? nodes.length : maxNodes - 1;
-  const parts = [...nodes].sort((a, b) => byName(a.name, b.name)).slice(0, shown)
-    .map(({ node, name }) => h('a', { href: to('nodes', node) }, name));
-  if (shown < nodes.length) parts.push(count(nodes.length - shown, 'other node'));
-  return parts.map((part, i) => [i === 0 ? '' : i === parts.length - 1 ? ' and ' : ', ', part]);
-}
+  [...Map.groupBy(list, (obstacle) => obstacle.text)], 'reason',
+  ([text, nodes]) => h('li', { key: text }, names(nodes, 'node', ({ node }) => to('nodes', node)), `: ${text}`));
 
 /** Shows how earlier tasks ended. */
 export const attempts = (list) => limited(list, 'earlier task', (attempt) => h('li', { key: attempt.task },

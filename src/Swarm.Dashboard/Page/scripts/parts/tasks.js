@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 import { app } from '../app.js';
 import { h } from '../dom.js';
-import { byName } from '../format.js';
+import { byName, count } from '../format.js';
 import { taskState } from '../model/states.js';
+import { groupEqual, severityOf } from '../model/summary.js';
 import { to } from '../router.js';
 import { cpuUse, empty, memoryUse, stateOf, when } from './basics.js';
 import { table } from './table.js';
@@ -17,16 +18,17 @@ import { table } from './table.js';
 export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
   if (tasks.length === 0) return empty('There are no tasks.');
   const nodeOf = (task) => app.cluster.nodes.get(task.node);
-  const severity = { bad: 0, busy: 1, good: 2, idle: 3 };
   const columns = [
     {
       title: 'Task',
       sort: (task) => app.cluster.nameOf(task),
-      cell: (task) => h('a', { href: to('tasks', task.id) }, app.cluster.nameOf(task)),
+      cell: (task) => [
+        h('a', { href: to('tasks', task.id) }, app.cluster.nameOf(task)), task.others > 0 && ` and ${count(task.others, 'other task')}`,
+      ],
     },
     {
       title: 'State',
-      sort: (task) => severity[taskState(task).kind],
+      sort: (task) => severityOf(taskState(task)),
       cell: (task) => [stateOf(taskState(task)), task.reason && h('div', { class: 'muted small' }, task.reason)],
     },
     hasNode && {
@@ -41,5 +43,8 @@ export function taskTable(name, tasks, { usage, hasNode = true } = {}) {
     },
   ].filter(Boolean);
   const ordered = tasks.map((task) => [app.cluster.nameOf(task), task]).sort(([a], [b]) => byName(a, b)).map(([, task]) => task);
-  return table(name, 'Tasks', columns, ordered);
+  // Tasks that wait for a node for the same reason have one row.
+  const rows = groupEqual(ordered, (task) => !task.node && task.reason && `${task.service} ${task.state} ${task.reason}`)
+    .map(([first, ...others]) => ({ ...first, others: others.length }));
+  return table(name, 'Tasks', columns, rows);
 }

@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-// The first page: what runs, what needs attention, and the picture of the cluster.
+// The first page: what runs, what needs attention, the picture of the cluster, and its last day.
 
 import { app } from '../app.js';
 import { h } from '../dom.js';
 import { byName, count, list } from '../format.js';
-import { findNotices, healthOf, summarize } from '../model/summary.js';
+import { findNotices, healthOf, severityOf, summarize } from '../model/summary.js';
 import { progressText } from '../model/states.js';
 import { empty, heading, progressBar, taskCount } from '../parts/basics.js';
+import { overview } from '../parts/overview.js';
 import { highlight, picture } from '../parts/picture.js';
 import { refresh } from '../refresh.js';
 import { to } from '../router.js';
@@ -37,7 +38,9 @@ export function clusterView() {
           h('header', null, h('h2', null, 'Services')),
           h('p', { class: 'muted small' }, 'Select a service to see where its tasks run.'),
           services.length === 0 ? empty('There are no services.') : h('ul', { class: 'service-list' }, services.map(serviceItem))),
-        h('section', { 'aria-labelledby': 'nodes-title' }, h('h2', { id: 'nodes-title', class: 'hidden-text' }, 'Nodes'), nodes(services, selected))),
+        h('div', null,
+          h('section', { 'aria-labelledby': 'nodes-title' }, h('h2', { id: 'nodes-title', class: 'hidden-text' }, 'Nodes'), nodes(services, selected)),
+          overview())),
     ],
   };
 }
@@ -97,9 +100,7 @@ function places(service) {
   return names.length > 0 && names.length <= 3 ? list(names) : count(names.length, 'node');
 }
 
-const severity = { bad: 0, busy: 1, good: 2, idle: 3 };
-const severityOf = (service) => severity[healthOf(app.cluster, service).kind];
-const bySeverity = (a, b) => severityOf(a) - severityOf(b) || byName(a.name, b.name);
+const bySeverity = (a, b) => severityOf(healthOf(app.cluster, a)) - severityOf(healthOf(app.cluster, b)) || byName(a.name, b.name);
 
 function use(node, value) {
   const total = value === 'cpus' ? node.cpus : node.memoryBytes;

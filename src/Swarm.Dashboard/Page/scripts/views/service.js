@@ -6,11 +6,12 @@ import { isJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
 import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, when } from '../parts/basics.js';
-import { changeList, settingList } from '../parts/changes.js';
+import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
 import { advice, obstacles, slotStories } from '../parts/stories.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
+import { to } from '../router.js';
 import { missing } from './missing.js';
 
 const path = { title: 'Services', address: '#/services' };
@@ -25,7 +26,7 @@ export function serviceView([id, tab = '']) {
     content: [
       heading({
         path, title: service.name, actions: app.access.canChange && actions(service),
-        words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && badge(service.stack)],
+        words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && ['in the stack ', h('a', { href: to('stacks', service.stack) }, service.stack)]],
       }),
       subtabs('Parts of the service', ['services', id], tab, [['', 'Tasks'], ['logs', 'Logs'], ['history', 'History']]),
       tab === 'logs' ? logPanel({ service: id }) : tab === 'history' ? history(service, known) : overview(service, known),
@@ -91,14 +92,11 @@ function problems(data, error) {
       data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'These nodes have no task of the service:'), obstacles(data.missingNodes))));
 }
 
-// A restart only increases a counter.
-const restartSetting = 'task.force_update';
-
 function revisionChanges(revision, isOldest) {
   if (revision.changes.length === 0) return h('p', { class: 'muted' }, isOldest ? 'The oldest known settings.' : 'The differences are not known.');
-  const changes = revision.changes.filter((change) => change.name !== restartSetting);
+  const changes = withoutRestart(revision.changes);
   return [
-    changes.length < revision.changes.length && h('p', null, 'Somebody restarted the tasks.'),
+    changes.length < revision.changes.length && h('p', null, 'The tasks were restarted.'),
     changes.length > 0 && changeList(changes),
   ];
 }
@@ -111,10 +109,11 @@ function history(service, { data, error }) {
       h('div', { class: 'toolbar' },
         h('h3', null, `Revision ${revision.number}`),
         revision.isCurrent && badge('current', 'accent'),
-        h('span', { class: 'muted' }, when(revision.at)),
+        h('span', { class: 'muted' }, when(revision.at), revision.author && ` by ${revision.author}`),
         !revision.isCurrent && app.access.canChange && h('button', {
           type: 'button',
           onclick: () => openAction({ kind: 'rollBack', id: service.id, revision: revision.number }, `Return to revision ${revision.number}?`),
         }, 'Return to these settings')),
+      revision.restoredBy && h('p', { class: 'muted' }, `Restored by ${revision.restoredBy}.`),
       revisionChanges(revision, i === data.history.length - 1)))));
 }

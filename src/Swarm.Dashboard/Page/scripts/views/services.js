@@ -35,6 +35,9 @@ const columns = [
   },
 ];
 
+/** Shows services as a table. */
+export const serviceTable = (services) => table('services', 'Services', columns, services);
+
 /** Draws the list of services. */
 export function servicesView() {
   const all = [...app.cluster.services.values()].sort((a, b) => byName(a.name, b.name));
@@ -56,7 +59,7 @@ export function servicesView() {
         }), 'Only services that change or have problems')),
       h('div', { class: 'panel' }, shown.length === 0
         ? empty(all.length === 0 ? ['Create a service with ', h('code', null, 'swarmctl service create'), '.'] : 'No service matches the filter.')
-        : table('services', 'Services', columns, shown)),
+        : serviceTable(shown)),
     ],
   };
 }

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 import { app } from '../app.js';
 import { h } from '../dom.js';
-import { badge } from '../parts/basics.js';
+import { badge, subtabs } from '../parts/basics.js';
 import { findField } from '../parts/find.js';
 import { icon, logo } from '../parts/icons.js';
 import { refresh } from '../refresh.js';
 import { removeSession } from '../session.js';
 
-const tabs = [['', 'Cluster', 'cluster'], ['services', 'Services', 'services'], ['nodes', 'Nodes', 'nodes']];
+const tabs = [['', 'Cluster', 'cluster'], ['stacks', 'Stacks', 'stacks'], ['services', 'Services', 'services'], ['nodes', 'Nodes', 'nodes']];
+const others = [['networks', 'Networks'], ['secrets', 'Secrets'], ['volumes', 'Volumes'], ['changes', 'Changes']];
 const themes = { '': 'light', light: 'dark', dark: '' };
 const themeNames = { '': 'Colours of the browser', light: 'Light colours', dark: 'Dark colours' };
 
@@ -19,7 +20,10 @@ export function topView(page) {
     h('a', { class: 'brand', href: '#/' }, logo(), h('span', null, 'Swarm')),
     h('nav', { class: 'tabs', 'aria-label': 'Pages' }, tabs.map(([name, title, picture]) => h('a', {
       key: title, href: `#/${name}`, 'aria-current': page === name ? 'page' : null,
-    }, icon(picture), title))),
+    }, icon(picture), title)),
+    others.map(([name, title]) => h('a', { key: title, class: 'wide', href: `#/${name}`, 'aria-current': page === name ? 'page' : null }, title)),
+    h('a', { key: 'more', class: 'narrow', href: '#/networks', 'aria-current': others.some(([name]) => name === page) ? 'true' : null },
+      icon('events'), 'More')),
     h('div', { class: 'right' },
       findField(),
       !app.access.canChange && app.access.isKnown && badge('read only'),
@@ -34,6 +38,9 @@ export function topView(page) {
       }, icon('theme'))),
   ];
 }
+
+/** Draws the links to the pages for which the header of a narrow window has no space. */
+export const moreTabs = (page) => h('div', { class: 'narrow', key: 'more' }, subtabs('More pages', [], page, others));
 
 function signOut() {
   removeSession();

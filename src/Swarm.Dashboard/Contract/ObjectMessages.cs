@@ -1,0 +1,85 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Swarm.Dashboard.Contract;
+
+/// <summary>The response to <c>GET api/objects</c>: the objects that services use, ordered by name.</summary>
+internal sealed record ClusterObjects(
+    IReadOnlyList<ObjectRow> Networks, IReadOnlyList<ObjectRow> Secrets, IReadOnlyList<ObjectRow> Configs, IReadOnlyList<ObjectRow> Volumes);
+
+/// <summary>A network, a secret, a config or a volume. It never contains the data of a secret or config.</summary>
+/// <param name="Id">The id. A local volume has no id in the cluster, so it has its driver and its name here.</param>
+/// <param name="Name">The name.</param>
+/// <param name="Services">The ids of the services whose current settings use the object.</param>
+internal sealed record ObjectRow(string Id, string Name, IReadOnlyList<string> Services)
+{
+    /// <summary>Gets the name of the stack. Null if the object belongs to none.</summary>
+    public string? Stack { get; init; }
+
+    /// <summary>Gets the time of the creation. Null if it is unknown.</summary>
+    public DateTimeOffset? CreatedAt { get; init; }
+
+    /// <summary>Gets the driver. Null for the default of secrets and configs.</summary>
+    public string? Driver { get; init; }
+
+    /// <summary>Gets the address ranges of a network. Null if it has none.</summary>
+    public string? Subnets { get; init; }
+
+    /// <summary>Gets whether this is a local volume: each node has its own data under this name.</summary>
+    public bool IsLocal { get; init; }
+
+    /// <summary>Gets the ids of the nodes that use a cluster volume.</summary>
+    public IReadOnlyList<string> Nodes { get; init; } = [];
+
+    /// <summary>Gets short remarks, for example "encrypted" or "earlier version".</summary>
+    public IReadOnlyList<string> Remarks { get; init; } = [];
+
+    /// <summary>Gets the reason why the object does not work. Null if there is none.</summary>
+    public string? Problem { get; init; }
+}
+
+/// <summary>A change that somebody has made. The response to <c>GET api/changes</c> is an array of them, newest first.</summary>
+/// <param name="Id">The id of the record.</param>
+/// <param name="At">The time of the change.</param>
+/// <param name="Author">The caller in words. Example: "client ci".</param>
+/// <param name="Action">The action: <c>created</c>, <c>changed</c>, <c>removed</c> or <c>rolledBack</c>.</param>
+/// <param name="Kind">The kind: <c>service</c>, <c>node</c>, <c>network</c>, <c>secret</c>, <c>config</c>, <c>volume</c> or <c>cluster</c>.</param>
+/// <param name="ObjectId">The id of the object.</param>
+/// <param name="Name">The name of the object.</param>
+/// <param name="Changes">The settings of a service that have changed. Empty if its history no longer contains them.</param>
+internal sealed record ChangeRow(
+    string Id, DateTimeOffset? At, string Author, string Action, string Kind, string ObjectId, string Name, IReadOnlyList<SettingChange> Changes)
+{
+    /// <summary>Gets the change of another kind of object in words. Null if it is unknown.</summary>
+    public string? Summary { get; init; }
+
+    /// <summary>Gets the name of the stack. Null if the object belongs to none.</summary>
+    public string? Stack { get; init; }
+}
+
+/// <summary>The response to <c>GET api/overview</c>: everything on the first page that is not in the live stream.</summary>
+/// <param name="Now">The time of the server.</param>
+/// <param name="Load">The load of the last day, oldest first. Times without a measurement are missing.</param>
+/// <param name="Certificates">The certificates, with problems first, then by their expiry.</param>
+/// <param name="Jobs">The next run of each job with a schedule, earliest first.</param>
+internal sealed record Overview(DateTimeOffset Now, IReadOnlyList<LoadRow> Load, IReadOnlyList<CertificateRow> Certificates, IReadOnlyList<NextRun> Jobs);
+
+/// <summary>The average use by all tasks during 5 minutes.</summary>
+/// <param name="At">The start of these minutes.</param>
+/// <param name="Cpus">The part of the processors of the measured nodes that was in use, from 0 to 1.</param>
+/// <param name="Memory">The part of their memory that was in use, from 0 to 1.</param>
+internal sealed record LoadRow(DateTimeOffset At, double Cpus, double Memory);
+
+/// <summary>A certificate.</summary>
+/// <param name="Kind">The owner: <c>root</c>, <c>node</c> (only the node whose certificate expires first), <c>client</c> or <c>host</c>.</param>
+/// <param name="Name">The name of the owner.</param>
+/// <param name="ExpiresAt">The end of the validity. Null if there is no certificate yet.</param>
+internal sealed record CertificateRow(string Kind, string Name, DateTimeOffset? ExpiresAt)
+{
+    /// <summary>Gets the reason why there is no new certificate. Null if there is none.</summary>
+    public string? Problem { get; init; }
+}
+
+/// <summary>The next run of a job.</summary>
+/// <param name="Service">The id of the job.</param>
+/// <param name="At">The planned time.</param>
+/// <param name="Schedule">The schedule, for example <c>0 3 * * *</c>.</param>
+internal sealed record NextRun(string Service, DateTimeOffset At, string Schedule);

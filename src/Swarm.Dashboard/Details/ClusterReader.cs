@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography.X509Certificates;
+using Google.Protobuf;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Rows;
+using Swarm.Security;
+
+namespace Swarm.Dashboard.Details;
+
+/// <summary>Reads the parts of a cluster that change seldom, and so are not in the live stream. Thread-safe.</summary>
+/// <param name="client">Calls the managers. All methods throw a <see cref="SwarmException"/> if a call fails.</param>
+internal sealed class ClusterReader(SwarmClient client)
+{
+    /// <summary>Reads the networks, secrets, configs and volumes.</summary>
+    public async Task<ClusterObjects> ReadObjectsAsync(CancellationToken cancel) => new ObjectRows(await client.Services.ListAsync(null, cancel)).Create(
+        await client.Networks.ListAsync(null, cancel),
+        await client.Secrets.ListAsync(null, cancel),
+        await client.Configs.ListAsync(null, cancel),
+        await client.Volumes.ListAsync(null, cancel));
+
+    /// <summary>Reads the last changes, newest first.</summary>
+    /// <param name="count">The maximum number of changes.</param>
+    /// <param name="showsValues">True to show the values of environment variables.</param>
+    /// <param name="cancel">Cancels the calls.</param>
+    public async Task<IReadOnlyList<ChangeRow>> ReadChangesAsync(int count, bool showsValues, CancellationToken cancel)
+    {
+        (Resource Resource, ChangeRecord Record)[] records = [.. ChangeRecords.Read(await ListAsync(ChangeRecords.Kind, [], cancel)).Take(count)];
+        string[] prefixes =
+        [
+            .. records.Select(static r => r.Record).Where(IsUpdate).Select(static r => ServiceRevisions.GetNamePrefix(r.ObjectId)).Distinct(StringComparer.Ordinal),
+        ];
+        ILookup<string?, ServiceRevision?> revisions = (prefixes.Length == 0 ? [] : await ListAsync(ServiceRevisions.Kind, prefixes, cancel))
+            .ToLookup(ServiceRevisions.GetServiceId, ServiceRevisions.Read);
+        return [.. records.Select(r => CreateRow(r.Resource, r.Record))];
+
+        ChangeRow CreateRow(Resource resource, ChangeRecord change)
+        {
+            IReadOnlyList<SettingChange> changes = IsUpdate(change) ? Compare(revisions[change.ObjectId], change.SpecVersion) : [];
+            return new ChangeRow(
+                resource.Id,
+                resource.Meta?.CreatedAt.ToTime(),
+                change.Author,
+                Texts.Of(change.Action),
+                change.Kind,
+                change.ObjectId,
+                change.Name,
+                showsValues ? changes : SettingChanges.WithoutValues(changes))
+            {
+                Summary = Texts.OrNull(change.Summary),
+                Stack = Texts.OrNull(change.Stack),
+            };
+        }
+    }
+
+    /// <summary>Reads the certificates and the next runs of jobs.</summary>
+    public async Task<Overview> ReadOverviewAsync(DateTimeOffset now, IReadOnlyList<LoadRow> load, CancellationToken cancel)
+    {
+        IReadOnlyList<Service> services = await client.Services.ListAsync(null, cancel);
+        IEnumerable<NextRun> jobs =
+            from service in services
+            let schedule = JobSchedule.Find(service.Spec)
+            let next = schedule?.GetNext(now)
+            where next is not null
+            orderby next
+            select new NextRun(service.Id, next.Value, schedule.Expression);
+        IEnumerable<CertificateRow> certificates = await ReadCertificatesAsync(cancel);
+        return new Overview(now, load, [.. certificates.OrderBy(static c => c.Problem is null).ThenBy(static c => c.ExpiresAt)], [.. jobs]);
+    }
+
+    private static bool IsUpdate(ChangeRecord change) => change is { Action: ChangeRecord.Types.Action.Changed, SpecVersion: > 0 };
+
+    private static IReadOnlyList<SettingChange> Compare(IEnumerable<ServiceRevision?> revisions, ulong specVersion) =>
+        revisions.FirstOrDefault(r => r?.SpecVersion == specVersion) is { Spec: { } after } revision
+        && revisions.FirstOrDefault(r => r?.Number == (revision.BasedOn > 0 ? revision.BasedOn : revision.Number - 1))?.Spec is { } before
+            ? SettingChanges.Between(before, after)
+            : [];
+
+    private static DateTimeOffset? GetExpiry(ByteString? pem)
+    {
+        try
+        {
+            List<X509Certificate2> chain = [.. PemCertificates.Read(pem ?? ByteString.Empty)];
+            DateTimeOffset end = chain[0].NotAfter.ToUniversalTime();
+            chain.ForEach(static c => c.Dispose());
+            return end;
+        }
+        catch (SwarmException)
+        {
+            return null; // A node that joins has no certificate yet.
+        }
+    }
+
+    private async Task<List<CertificateRow>> ReadCertificatesAsync(CancellationToken cancel)
+    {
+        IEnumerable<CertificateRow> roots = (await client.Clusters.ListAsync(null, cancel))
+            .Select(static c => new CertificateRow("root", c.Name, GetExpiry(c.RootCa?.CaCert)));
+
+        // A node that is down renews its certificate when it is back.
+        IEnumerable<CertificateRow> nodes = (await client.Nodes.ListAsync(null, cancel))
+            .Where(static n => n.Status?.State == NodeStatus.Types.State.Ready)
+            .Select(static n => new CertificateRow("node", NodeRows.NameOf(n), GetExpiry(n.Certificate?.Certificate_)))
+            .Where(static c => c.ExpiresAt is not null)
+            .OrderBy(static c => c.ExpiresAt)
+            .Take(1);
+        List<CertificateRow> all = [.. roots.Where(static c => c.ExpiresAt is not null), .. nodes];
+        try
+        {
+            all.AddRange((await client.Clients.ListAsync(cancel)).Select(static c => new CertificateRow("client", c.Name, c.ExpiresAt.ToTime())));
+        }
+        catch (SwarmException e) when (e.Code is SwarmErrorCode.PermissionDenied or SwarmErrorCode.Unimplemented)
+        {
+            // Only managers can list the clients, and managers of SwarmKit have none.
+        }
+
+        return all;
+    }
+
+    private async Task<IReadOnlyList<Resource>> ListAsync(string kind, string[] prefixes, CancellationToken cancel)
+    {
+        var request = new ListResourcesRequest { Filters = new() { Kind = kind, NamePrefixes = { prefixes } } };
+        return (await ApiCalls.CallAsync(new Control.ControlClient(client.Invoker).ListResourcesAsync(request, cancellationToken: cancel))).Resources;
+    }
+}

@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Dashboard.Contract;
+using Swarm.Dashboard.Rows;
+
+namespace Swarm.Dashboard.Details;
+
+/// <summary>Creates the rows of networks, secrets, configs and volumes, and finds the services that use them. Pure.</summary>
+internal sealed class ObjectRows(IReadOnlyList<Service> services)
+{
+    private const string Published = "published ports";
+
+    // The keys are ids and names of objects. Specs of older clients contain the names of networks.
+    private readonly ILookup<(ObjectKind, string), string> _users = services
+        .SelectMany(static s => GetUsed(s.Spec ?? new ServiceSpec()).Select(key => (Key: key, s.Id)))
+        .ToLookup(static use => use.Key, static use => use.Id);
+
+    /// <summary>Creates all rows.</summary>
+    public ClusterObjects Create(IReadOnlyList<Network> networks, IReadOnlyList<Secret> secrets, IReadOnlyList<Config> configs, IReadOnlyList<Volume> volumes) =>
+        new(
+            Order(networks.Select(Create)),
+            Order(CreateVersions(secrets, ObjectKind.Secret)),
+            Order(CreateVersions(configs, ObjectKind.Config)),
+            Order(volumes.Select(Create).Concat(CreateLocalVolumes())));
+
+    private static ObjectRow[] Order(IEnumerable<ObjectRow> rows) => [.. rows.OrderBy(static r => r.Name, StringComparer.Ordinal)];
+
+    private static IEnumerable<(ObjectKind, string)> GetUsed(ServiceSpec spec)
+    {
+        TaskSpec task = spec.Task ?? new TaskSpec();
+#pragma warning disable CS0612 // Old clients still set this field.
+        IEnumerable<string> networks = (task.Networks.Count > 0 ? task.Networks : spec.Networks).Select(static n => n.Target);
+#pragma warning restore CS0612
+        bool isPublished = spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Ingress) == true;
+        return
+        [
+            .. (isPublished ? networks.Append(Published) : networks).Select(static n => (ObjectKind.Network, n)),
+            .. (task.Container?.Secrets ?? []).Select(static s => (ObjectKind.Secret, s.SecretId)),
+            .. (task.Container?.Configs ?? []).Select(static c => (ObjectKind.Config, c.ConfigId)),
+            .. task.ResourceReferences.Where(static r => r.ResourceType is ResourceType.Secret or ResourceType.Config)
+                .Select(static r => (r.ResourceType == ResourceType.Secret ? ObjectKind.Secret : ObjectKind.Config, r.ResourceId)),
+            .. TaskVolumes.GetRequests(task).Select(static v => (ObjectKind.Volume, v.Source)),
+        ];
+    }
+
+    private static string[] Remarks(params string?[] remarks) => [.. remarks.OfType<string>()];
+
+    private static string? StackOf(IStoreObject o) => Texts.OrNull(o.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel));
+
+    private ObjectRow CreateRow(IStoreObject o, ObjectKind kind, string otherKey = "") => new(
+        o.Id, o.Name, [.. _users[(kind, o.Id)].Union(_users[(kind, o.Name)], StringComparer.Ordinal).Union(_users[(kind, otherKey)], StringComparer.Ordinal)])
+    {
+        Stack = StackOf(o),
+        CreatedAt = o.Meta?.CreatedAt.ToTime(),
+    };
+
+    private ObjectRow Create(Network network) => CreateRow(network, ObjectKind.Network, network.IsIngress() ? Published : "") with
+    {
+        Driver = network.GetDriver(),
+        Subnets = Texts.OrNull(string.Join(", ", network.GetSubnets())),
+        Remarks = Remarks(
+            network.IsIngress() ? Published : null,
+            network.GetOption(NetworkObjects.EncryptedOption) is null ? null : "encrypted",
+            network.Spec?.Internal == true ? "internal" : null,
+            network.Spec?.Attachable == true ? "attachable" : null),
+    };
+
+    private ObjectRow Create(Volume volume) => CreateRow(volume, ObjectKind.Volume, TaskVolumes.GroupPrefix + volume.Spec?.Group) with
+    {
+        Driver = volume.Spec?.Driver?.Name,
+        Nodes = [.. volume.PublishStatus.Select(static s => s.NodeId)],
+        Problem = Texts.OrNull(volume.GetProblem()),
+        Remarks = Remarks(
+            volume.PendingDelete ? "being removed" : volume.IsCreated() ? null : "not created yet",
+            volume.Spec?.Availability switch
+            {
+                VolumeSpec.Types.VolumeAvailability.Pause => "paused",
+                VolumeSpec.Types.VolumeAvailability.Drain => "drained",
+                _ => null,
+            },
+            volume.VolumeInfo is { CapacityBytes: > 0 and var bytes }
+                ? string.Create(CultureInfo.InvariantCulture, $"{bytes / (double)(1 << 30):0.###} GiB")
+                : null),
+    };
+
+    private IEnumerable<ObjectRow> CreateVersions(IEnumerable<IStoreObject> all, ObjectKind kind) =>
+        from o in all
+        let version = DataVersion.Of(o.GetAnnotations())
+        group (Data: o, version.Number) by version.Name into versions
+        let newest = versions.Max(static v => v.Number)
+        from v in versions
+        select CreateRow(v.Data, kind) with
+        {
+            Driver = Texts.OrNull((v.Data as Secret)?.Spec?.Driver?.Name),
+            Remarks = Remarks(v.Number < newest ? "earlier version" : null),
+        };
+
+    // The cluster has no objects for these volumes. A node creates one when a task first needs it.
+    private IEnumerable<ObjectRow> CreateLocalVolumes() =>
+        from service in services
+        from mount in service.Spec?.Task?.Container?.Mounts ?? []
+        where mount is { Type: Mount.Types.Type.Volume, Source.Length: > 0 }
+        group service by (Driver: Texts.OrNull(mount.VolumeOptions?.DriverConfig?.Name) ?? "local", mount.Source) into users
+        select new ObjectRow($"{users.Key.Driver}/{users.Key.Source}", users.Key.Source, [.. users.Select(static s => s.Id).Distinct(StringComparer.Ordinal)])
+        {
+            Driver = users.Key.Driver,
+            IsLocal = true,
+            Stack = StackOf(users.First()),
+        };
+}

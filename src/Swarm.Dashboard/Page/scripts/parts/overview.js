@@ -1,0 +1,113 @@
+// SPDX-License-Identifier: Apache-2.0
+// The panels below the picture of the cluster: the load of the last day, updates, certificates, jobs and changes.
+
+import { app } from '../app.js';
+import { polled } from '../details.js';
+import { h } from '../dom.js';
+import { ago, bytes, count, dateTime, percent, processors, until } from '../format.js';
+import { healthOf, splitAtGaps, sumUsage } from '../model/summary.js';
+import { to } from '../router.js';
+import { loaded, panel, progressBar, stateOf, when } from './basics.js';
+import { deed } from './changes.js';
+
+const day = 24 * 3_600_000;
+const step = 5 * 60_000;
+const width = day / step;
+const height = 60;
+const tops = [0.05, 0.1, 0.25, 0.5, 1];
+const maxItems = 4;
+const warningTime = 14 * day;
+
+/** Draws all panels. */
+export function overview() {
+  const known = polled('overview');
+  return h('div', { class: 'overview', key: 'overview' },
+    h('section', { class: 'panel load' }, h('header', null, h('h2', null, 'Load in the last 24 hours')), loaded(known, load)),
+    panel('Updates', updates()),
+    panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificate is known.'))),
+    panel('Next jobs', loaded(known, (data) =>
+      items(data.jobs.filter((run) => app.cluster.services.has(run.service)), job, 'No job has a schedule.'))),
+    h('section', { class: 'panel last' },
+      h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
+      loaded(polled(`changes?count=${maxItems}`), (changes) => items(changes, change, 'No change is known.'))));
+}
+
+function load(data) {
+  const nodes = [...app.cluster.nodes.values()].filter((node) => node.state === 'ready');
+  const now = sumUsage(app.cluster, nodes);
+  const current = (value, format) => now && [
+    h('strong', { class: 'number' }, format(now[value])),
+    h('span', { class: 'muted' }, ` of ${format(nodes.reduce((total, node) => total + node[value], 0))} now`),
+  ];
+  return [
+    h('div', { class: 'columns usage' },
+      chart('Processors', data, 'cpus', current('cpus', processors)), chart('Memory', data, 'memory', current('memoryBytes', bytes))),
+    data.load.length === 0 && h('p', { class: 'muted small' }, 'There is no measurement yet. The dashboard measures once a minute while it runs.'),
+  ];
+}
+
+function chart(title, { now, load: points }, value, current) {
+  const start = new Date(now) - day;
+  const valueOf = (point) => point[value] ?? 0;
+  const peak = points.reduce((best, point) => valueOf(point) > valueOf(best) ? point : best, points[0]);
+  const top = tops.find((limit) => !peak || valueOf(peak) <= limit) ?? 1;
+  const x = (point, steps) => Math.min(width, Math.max(0, (new Date(point.at) - start) / step + steps)).toFixed(1);
+  const y = (point) => (height - Math.min(1, valueOf(point) / top) * (height - 1)).toFixed(1);
+  const line = (part) => {
+    const [from, end] = [x(part[0], 0), x(part.at(-1), 1)];
+    const all = [`${from},${y(part[0])}`, ...part.map((point) => `${x(point, 0.5)},${y(point)}`), `${end},${y(part.at(-1))}`].join(' ');
+    return [h('polygon', { points: `${from},${height} ${all} ${end},${height}` }), h('polyline', { points: all })];
+  };
+  return h('figure', null,
+    h('figcaption', null,
+      h('span', null, h('span', { class: 'muted' }, `${title}: `), current || 'not known now'),
+      peak && h('span', { class: 'muted small', title: dateTime(peak.at) }, `highest: ${percent(valueOf(peak))}, ${ago(peak.at, new Date(now))}`)),
+    h('div', { class: 'plot', 'aria-hidden': 'true' },
+      h('span', null, peak && percent(top)),
+      h('svg', { class: 'chart', viewBox: `0 0 ${width} ${height}`, preserveAspectRatio: 'none' }, splitAtGaps(points, step).map(line))),
+    h('div', { class: 'axis', 'aria-hidden': 'true' }, ['24 h ago', '12 h ago', 'now'].map((text) => h('span', null, text))));
+}
+
+function updates() {
+  const hasFailed = (service) => service.phase === 'paused' || service.phase === 'rolledBack';
+  const isOpen = (service) => Boolean(service.isUpdating) || hasFailed(service);
+  const recent = [...app.cluster.services.values()].filter((service) => isOpen(service) || Date.now() - new Date(service.updateAt ?? 0) < day)
+    .sort((a, b) => isOpen(b) - isOpen(a) || new Date(b.updateAt) - new Date(a.updateAt));
+  return items(recent, (service) => [
+    serviceLink(service.id),
+    hasFailed(service) ? stateOf(healthOf(app.cluster, service))
+      : h('span', { class: 'muted' }, service.isUpdating ? `${service.updated} of ${service.desired} updated` : when(service.updateAt)),
+    service.isUpdating && progressBar(service),
+  ], 'No service was updated in the last 24 hours.');
+}
+
+const owners = { root: () => 'root of the cluster', node: () => 'nodes', client: (name) => `client ${name}`, host: (name) => name };
+
+// Nodes and host names get their certificates automatically, and can have short ones.
+function certificate({ kind, name, expiresAt, problem }) {
+  const left = new Date(expiresAt) - Date.now();
+  const text = !expiresAt ? 'none yet' : left < 0 ? 'expired' : `expires ${until(expiresAt)}`;
+  const needsUser = left < warningTime && (kind === 'root' || kind === 'client');
+  return [
+    h('span', { title: kind === 'node' ? `The certificate of ${name} expires first.` : null }, owners[kind](name)),
+    left < 0 || problem || needsUser || !expiresAt ? stateOf({ kind: left < 0 ? 'bad' : 'busy', text })
+      : h('time', { class: 'muted', datetime: expiresAt, title: dateTime(expiresAt) }, text),
+    problem && h('p', { class: 'muted small' }, problem),
+  ];
+}
+
+const job = ({ service, at, schedule }) =>
+  [serviceLink(service), h('time', { class: 'muted', datetime: at, title: `${dateTime(at)} (${schedule})` }, until(at))];
+
+const change = (row) => [h('span', null, h('strong', null, row.author), ' ', deed(row)), h('span', { class: 'muted' }, when(row.at))];
+
+const serviceLink = (id) => h('a', { href: to('services', id) }, app.cluster.services.get(id).name);
+
+function items(rows, show, nothing) {
+  if (rows.length === 0) return h('p', { class: 'muted' }, nothing);
+  const list = (part) => h('ul', { class: 'items' }, part.map((row) => h('li', null, show(row))));
+  return [
+    list(rows.slice(0, maxItems)),
+    rows.length > maxItems && h('details', { class: 'small' }, h('summary', null, count(rows.length - maxItems, 'other')), list(rows.slice(maxItems))),
+  ];
+}

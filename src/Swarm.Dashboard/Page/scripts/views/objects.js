@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: Apache-2.0
+// The pages of the objects that services use: networks, secrets with configs, and volumes.
+
+import { app } from '../app.js';
+import { polled } from '../details.js';
+import { h } from '../dom.js';
+import { byName, count } from '../format.js';
+import { badge, empty, heading, loaded, names, panel, when } from '../parts/basics.js';
+import { table } from '../parts/table.js';
+import { to } from '../router.js';
+import { moreTabs } from './top.js';
+
+const muted = (text) => h('span', { class: 'muted' }, text);
+const usersOf = (row) => row.services.map((id) => app.cluster.services.get(id)).filter(Boolean);
+
+const name = {
+  title: 'Name',
+  sort: (row) => row.name,
+  cell: (row) => h('div', null, row.name, row.remarks.map((text) => [' ', badge(text)]), row.problem && h('p', { class: 'error small' }, row.problem)),
+};
+const stack = { title: 'Stack', sort: (row) => row.stack ?? '', cell: (row) => row.stack && h('a', { href: to('stacks', row.stack) }, row.stack) };
+const driver = { title: 'Driver', sort: (row) => row.driver ?? '', cell: (row) => row.driver };
+const created = { title: 'Created', sort: (row) => -new Date(row.createdAt ?? 0), cell: (row) => when(row.createdAt) };
+const users = {
+  title: 'Used by',
+  sort: (row) => row.services.length,
+  cell: (row) => row.services.length === 0 ? muted('no service') : h('span', null, names(usersOf(row), 'service', ({ id }) => to('services', id))),
+};
+const subnets = { title: 'Addresses', cell: (row) => row.subnets && h('span', { class: 'mono' }, row.subnets) };
+const place = { title: 'Kind', sort: (row) => Number(row.isLocal ?? 0), cell: (row) => row.isLocal ? 'local' : 'cluster' };
+
+// Only for a local volume, each task of a service has the volume. A group of cluster volumes gives each task one of them.
+const nodes = {
+  title: 'In use on',
+  cell(row) {
+    const ids = row.services.flatMap((id) => app.cluster.tasksOf(id)).filter((task) => task.state === 'running').map((task) => task.node);
+    const found = [...new Set(row.isLocal ? ids : row.nodes)].map((id) => app.cluster.nodes.get(id)).filter(Boolean);
+    return found.length === 0 ? muted('no node') : h('span', null, names(found, 'node', ({ id }) => to('nodes', id)));
+  },
+};
+
+const kinds = {
+  networks: { title: 'Networks', noun: 'network', columns: [name, driver, subnets, users, stack, created] },
+  secrets: { title: 'Secrets', noun: 'secret', columns: [name, users, stack, created] },
+  configs: { title: 'Configs', noun: 'config', columns: [name, users, stack, created] },
+  volumes: { title: 'Volumes', noun: 'volume', columns: [name, place, driver, users, nodes, stack] },
+};
+
+function objectTable(kind, rows, without) {
+  const { title, noun, columns } = kinds[kind];
+  return rows.length === 0
+    ? empty(`Create a ${noun} with `, h('code', null, `swarmctl ${noun} create`), ', or in the Compose file of a stack.')
+    : table(kind, title, columns.filter((column) => column !== without), rows.toSorted((a, b) => byName(a.name, b.name)));
+}
+
+function page(shown, remark) {
+  const known = polled('objects');
+  const { title } = kinds[shown[0]];
+  return {
+    title,
+    content: [
+      moreTabs(shown[0]),
+      heading({ title, words: [known.data && `${shown.map((kind) => count(known.data[kind].length, kinds[kind].noun)).join(' and ')}. `, remark] }),
+      loaded(known, (data) => shown.map((kind) => panel(shown.length > 1 && kinds[kind].title, objectTable(kind, data[kind])))),
+    ],
+  };
+}
+
+/** Draws the list of networks. */
+export const networksView = () => page(['networks']);
+
+/** Draws the lists of secrets and configs. */
+export const secretsView = () => page(['secrets', 'configs'], 'The dashboard never shows their values.');
+
+/** Draws the list of volumes. */
+export const volumesView = () => page(['volumes'], 'A local volume is listed while a service uses it. With the driver local, each node has its own data.');
+
+/** Shows the objects that belong to a stack, or that its services use. */
+export const stackObjects = (owner) => loaded(polled('objects'), (data) => Object.keys(kinds).map((kind) => {
+  const rows = data[kind].filter((row) => row.stack === owner || usersOf(row).some((service) => service.stack === owner));
+  return rows.length > 0 && panel(kinds[kind].title, objectTable(kind, rows, stack));
+}));

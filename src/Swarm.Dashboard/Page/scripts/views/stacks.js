@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+// The list of stacks, and the page of a stack. A stack is a name in the labels of its objects.
+
+import { app } from '../app.js';
+import { polled } from '../details.js';
+import { h } from '../dom.js';
+import { count, number } from '../format.js';
+import { progressText } from '../model/states.js';
+import { findStacks, severityOf } from '../model/summary.js';
+import { cpuUse, empty, heading, loaded, memoryUse, panel, progressBar, stateOf, subtabs, taskCount } from '../parts/basics.js';
+import { table } from '../parts/table.js';
+import { to } from '../router.js';
+import { changeTable } from './changes.js';
+import { stackObjects } from './objects.js';
+import { serviceTable } from './services.js';
+
+const path = { title: 'Stacks', address: '#/stacks' };
+
+const columns = [
+  { title: 'Name', sort: (stack) => stack.name, cell: (stack) => h('a', { href: to('stacks', stack.name) }, stack.name) },
+  { title: 'State', sort: (stack) => severityOf(stack.state), cell: (stack) => stateOf(stack.state) },
+  {
+    title: 'Tasks', descending: true,
+    sort: (stack) => stack.desired, cell: (stack) => h('span', { class: 'measure' }, progressBar(stack), taskCount(stack)),
+  },
+  { title: 'Services', number: true, descending: true, sort: (stack) => stack.services.length, cell: (stack) => number(stack.services.length) },
+  { title: 'Ports', cell: (stack) => stack.services.map((service) => service.ports).filter(Boolean).join(', ') },
+  { title: 'Processors', number: true, descending: true, sort: (stack) => stack.usage?.cpus ?? 0, cell: (stack) => cpuUse(stack.usage) },
+  { title: 'Memory', number: true, descending: true, sort: (stack) => stack.usage?.memoryBytes ?? 0, cell: (stack) => memoryUse(stack.usage) },
+];
+
+/** Draws the list of stacks. */
+export function stacksView() {
+  const stacks = findStacks(app.cluster);
+  return {
+    title: 'Stacks',
+    content: [
+      heading({ title: 'Stacks', words: stacks.length === 0 ? 'The cluster has no stacks.' : `${count(stacks.length, 'stack')}.` }),
+      h('div', { class: 'panel' }, stacks.length === 0
+        ? empty('Deploy a Compose file with ', h('code', null, 'swarmctl stack deploy'), '.')
+        : table('stacks', 'Stacks', columns, stacks)),
+    ],
+  };
+}
+
+/** Draws the page of a stack: its services and their objects, or its changes. Objects can stay after the last service was removed. */
+export function stackView([name, tab = '']) {
+  const stack = findStacks(app.cluster).find((found) => found.name === name);
+  return {
+    title: name,
+    content: [
+      heading({ path, title: name, words: stack ? [stateOf(stack.state), ` ${progressText(stack)}.`] : 'This stack has no services.' }),
+      subtabs('Parts of the stack', ['stacks', name], tab, [['', 'Overview'], ['changes', 'Changes']]),
+      tab === 'changes'
+        ? panel(null, loaded(polled('changes'), (changes) => changeTable(changes.filter((change) => change.stack === name))))
+        : [stack && panel('Services', serviceTable(stack.services)), stackObjects(name)],
+    ],
+  };
+}

@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Rpc;
+using Swarm.Store;
+using Action = Swarm.Api.Ext.ChangeRecord.Types.Action;
+
+namespace Swarm.Manager.ControlApi;
+
+/// <summary>Stores who made a change, in the transaction of this change. <see cref="ChangeRecords"/> reads the records. Immutable.</summary>
+internal sealed class ChangeRecorder(ServerCallContext context)
+{
+    private readonly ICallerIdentity? _caller = context.FindCaller();
+    private readonly CallOrigin _origin = CallOrigin.Read(context.RequestHeaders ?? Metadata.Empty);
+
+    /// <summary>Stores a record, unless the settings of the object are the same as before.</summary>
+    /// <param name="tx">The transaction that has changed the object.</param>
+    /// <param name="before">The object before the change. Null if it is new.</param>
+    /// <param name="after">The object after the change. Null if it was removed.</param>
+    /// <param name="isRollback">True if a service has returned to earlier settings.</param>
+    public void Add(IStoreTransaction tx, IStoreObject? before, IStoreObject? after, bool isRollback = false)
+    {
+        // Programs keep their own state in resources. Their changes would soon replace all other records.
+        if (_caller is null || (after ?? before) is not { } subject || subject is Resource or Api.Objects.Extension or ClusterTask || AreEqual(before, after))
+        {
+            return;
+        }
+
+        var change = new ChangeRecord
+        {
+            Action = before is null ? Action.Created : after is null ? Action.Removed : isRollback ? Action.RolledBack : Action.Changed,
+            Kind = subject.GetType().Name.ToLowerInvariant(),
+            ObjectId = subject.Id,
+            Name = subject is Node node ? NameOf(node) : ObjectNaming.GetName(subject),
+            Author = Describe(tx, _caller),
+            SpecVersion = (after as Service)?.SpecVersion?.Index ?? 0,
+            Summary = string.Join(", ", Summarize(before, after)),
+            Stack = CallOrigin.Clean(subject.GetAnnotations()?.Labels.GetValueOrDefault(ObjectNaming.StackLabel) ?? ""),
+        };
+        ManagedKinds.EnsureExists(tx, ChangeRecords.Kind, "The last changes and their authors. The managers write these resources.");
+        List<Resource> stored = [.. tx.ResourcesByKind(ChangeRecords.Kind)];
+        if (stored.Count >= ChangeRecords.MaxRecords)
+        {
+            tx.Remove<Resource>(stored.MinBy(static r => r.Meta?.Version?.Index)!.Id);
+        }
+
+        // All kinds share the names of resources. Nobody knows this id before, so nobody can take the name.
+        string id = tx.Ids.NewId();
+        tx.Create(new Resource
+        {
+            Id = id,
+            Annotations = new Annotations { Name = ChangeRecords.GetNamePrefix(subject.Id) + id },
+            Kind = ChangeRecords.Kind,
+            Payload = Any.Pack(change),
+        });
+        if (before is Service && after is Service)
+        {
+            RevisionHistory.StoreAuthors(tx, subject.Id);
+        }
+    }
+
+    // A change of the cluster can create new tokens and keys, although its spec stays the same.
+    private static bool AreEqual(IStoreObject? before, IStoreObject? after) => (before, after) switch
+    {
+        (Service a, Service b) => Equals(ServiceRevisions.Redact(a.Spec), ServiceRevisions.Redact(b.Spec)),
+        (Node a, Node b) => Equals(a.Spec, b.Spec),
+        (Secret a, Secret b) => Equals(a.Spec, b.Spec),
+        (Config a, Config b) => Equals(a.Spec, b.Spec),
+        (Volume a, Volume b) => Equals(a.Spec, b.Spec),
+        _ => false,
+    };
+
+    // The revisions of a service contain its changes.
+    private static IEnumerable<string> Summarize(IStoreObject? before, IStoreObject? after)
+    {
+        if (before is null or Service || after is null)
+        {
+            return [];
+        }
+
+        string?[] parts = (before, after) switch
+        {
+            (Node { Spec: { } a }, Node { Spec: { } b }) =>
+                [Compare("availability", a.Availability, b.Availability), Compare("role", a.DesiredRole, b.DesiredRole)],
+            (Volume { Spec: { } a }, Volume { Spec: { } b }) => [Compare("availability", a.Availability, b.Availability)],
+            (Cluster a, Cluster b) => [Equals(a.RootCa?.JoinTokens, b.RootCa?.JoinTokens) ? null : "join tokens"],
+            _ => [],
+        };
+        bool hasSameLabels = (before.GetAnnotations() ?? new Annotations()).Labels.Equals((after.GetAnnotations() ?? new Annotations()).Labels);
+        return parts.Append(hasSameLabels ? null : "labels").OfType<string>();
+    }
+
+    private static string? Compare<T>(string name, T before, T after)
+        where T : struct, System.Enum => before.Equals(after) ? null : $"{name}: {after.ToString().ToLowerInvariant()}";
+
+    private static string NameOf(Node node) => CallOrigin.Clean(ObjectNaming.GetName(node)) is { Length: > 0 } name ? name
+        : CallOrigin.Clean(node.Description?.Hostname ?? "") is { Length: > 0 } host ? host
+        : node.Id;
+
+    // A manager has all keys of the cluster, so its origin is as reliable as its certificate. All other callers could name anybody.
+    private string Describe(IStoreReader state, ICallerIdentity caller)
+    {
+        Node? node = state.Get<Node>(caller.NodeId);
+        string name = node is not null ? NameOf(node) : ManagedKinds.ReadPayload<ClientInfo>(state.Get<Resource>(caller.NodeId))?.Name ?? caller.NodeId;
+        if (caller.Role == CallerRole.Manager)
+        {
+            return _origin.Tool.Length == 0 ? $"manager {name}".TrimEnd()
+                : _origin.User.Length == 0 ? $"{_origin.Tool} on {name}"
+                : $"{_origin.User} ({_origin.Tool} on {name})";
+        }
+
+        string identity = $"{(node is null ? "client" : "worker")} {name}";
+        return _origin.Tool.Length == 0 ? identity
+            : _origin.User.Length == 0 ? $"{identity} (not verified: {_origin.Tool})"
+            : $"{identity} (not verified: {_origin.User}, {_origin.Tool})";
+    }
+}
