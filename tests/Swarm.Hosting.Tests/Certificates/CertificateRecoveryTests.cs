@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Security;
 
 namespace Swarm.Hosting.Tests;
