@@ -72,6 +72,8 @@ public static class MethodRoles
             "Start");
         Add(table, Joining, "/swarm.ext.v1.Formation/",
             "GetRoot", "GetState");
+        Add(table, Nodes, "/swarm.ext.v1.Gateways/",
+            "Follow");
         Add(table, Readers, "/swarm.ext.v1.Images/",
             "List");
         Add(table, Writers, "/swarm.ext.v1.Images/",

@@ -38,6 +38,7 @@ public sealed class MethodRolesTests
         {
             ("CA", "GetRootCACertificate") or ("Peer", "Capabilities") => Everyone,
             ("NodeCA" or "Formation", _) => Joining,
+            ("Gateways", "Follow") => Nodes,
             ("DashboardLinks", _) => Readers | AllowedCallers.ExceptWorkers,
             ("Departure", _) or ("Leases", "Renew") or ("Networks", "Follow") => AllowedCallers.Worker | AllowedCallers.Manager,
             ("Dispatcher" or "ResourceAllocator" or "LogBroker" or "NodeRequests" or "Jobs" or "Scaling", _) => Nodes,

@@ -1,0 +1,29 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core;
+
+/// <summary>Reads the state of host names and their certificates. The managers store one resource for each host name. Thread-safe.</summary>
+internal static class HostRecords
+{
+    /// <summary>The kind of the resources, and the name of the extension that defines this kind.</summary>
+    public const string Kind = "swarm.ext.v1.host";
+
+    /// <summary>Gets the name of the resource of a host name.</summary>
+    public static string GetName(string host) => $"{Kind}.{host}";
+
+    /// <summary>Gets the content of a resource. Null for resources of other kinds.</summary>
+    public static HostStatus? Read(Resource? resource)
+    {
+        try
+        {
+            return resource is { Kind: Kind, Payload: { } payload } && payload.TryUnpack(out HostStatus status) ? status : null;
+        }
+        catch (InvalidProtocolBufferException)
+        {
+            return null; // Another program can have written the resource.
+        }
+    }
+}
