@@ -72,6 +72,8 @@ public static class MethodRoles
             "Start");
         Add(table, Joining, "/swarm.ext.v1.Formation/",
             "GetRoot", "GetState");
+        Add(table, Nodes, "/swarm.ext.v1.Gateways/",
+            "Follow");
         Add(table, Readers, "/swarm.ext.v1.Images/",
             "List");
         Add(table, Writers, "/swarm.ext.v1.Images/",
@@ -96,6 +98,8 @@ public static class MethodRoles
             "Start", "Stop");
         Add(table, Writers, "/swarm.ext.v1.Revisions/",
             "RollBack");
+        Add(table, Nodes, "/swarm.ext.v1.Scaling/",
+            "Report");
         Add(table, Readers, "/swarm.ext.v1.Usage/",
             "Read");
         return table.ToFrozenDictionary(StringComparer.Ordinal);
