@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes the pictures of the dashboard for the documents: of a simulated cluster with 50 nodes, in a real browser. Run it after changes of the page.
+# Takes the pictures of the dashboard for the documents: of simulated clusters with 6 and 50 nodes, in a real browser. Run it after changes of the page.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . eng/need.sh
@@ -7,7 +7,7 @@ help_if_requested "$@"
 need_dotnet
 need_browser
 build_with_dotnet tests/Swarm.DashboardPage.Tests
-artifacts/bin/Swarm.DashboardPage.Tests/release/Swarm.DashboardPage.Tests -noColor -class '*.PictureTests'
+artifacts/bin/Swarm.DashboardPage.Tests/release/Swarm.DashboardPage.Tests -noColor -class '*PictureTests'
 mkdir -p docs/pictures
 cp artifacts/dashboard/dashboard-*.png docs/pictures/
 ls -l docs/pictures

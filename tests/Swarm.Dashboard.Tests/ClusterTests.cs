@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Text.Json;
+using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Swarm.Api;
@@ -8,6 +9,7 @@ using Swarm.Core;
 using Swarm.Dashboard.Contract;
 using Swarm.Dashboard.Tests.Support;
 using Swarm.Hosting;
+using Swarm.Specs;
 using Swarm.Testing;
 
 namespace Swarm.Dashboard.Tests;
@@ -135,6 +137,52 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
         Assert.Equal("The running tasks stay, because their settings do not change.", Assert.Single(preview.GetTexts("effects")));
         Assert.Equal(200, result.Status);
         Assert.Equal("2", (await cluster.Client.Services.GetAsync(id)).Spec.Annotations.Labels["step"]);
+    }
+
+    [Fact]
+    public async Task Changes_OfTheDashboard_NameItsUser_AndHideValuesFromReaders()
+    {
+        string id = await cluster.RunAsync("signed", 1);
+        ApiResult preview = await App.PostAsync("api/actions/preview", $$"""{"kind":"scale","id":"{{id}}","replicas":2}""");
+        await App.PostAsync("api/actions", $$"""{"kind":"scale","id":"{{id}}","replicas":2,"version":"{{preview.GetText("version")}}"}""");
+        string other = (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("variables", 0).Image("web:1"))).Id;
+        await cluster.Client.Services.UpdateAsync(other, static spec => spec.Task.Container.Env.Add("KEY=hidden"));
+
+        ServiceDetails details = (await App.GetAsync($"api/services/{id}")).Json.Deserialize(DashboardJson.Default.ServiceDetails)!;
+        ApiResult forReaders = await App.GetAsync("api/changes?count=3", "bob");
+
+        Assert.Equal(["ana (dashboard on node-1)", "manager node-1"], details.History.Select(static r => r.Author));
+        Assert.Equal(
+            [
+                "manager node-1 changed variables: environment variable KEY", "manager node-1 created variables: ",
+                "ana (dashboard on node-1) changed signed: replicas 2",
+            ],
+            forReaders.Json.Deserialize(DashboardJson.Default.IReadOnlyListChangeRow)!
+                .Select(static c => $"{c.Author} {c.Action} {c.Name}: {string.Concat(c.Changes.Select(static s => $"{s.Label} {s.After}"))}"));
+        Assert.Contains("KEY=hidden", (await App.GetAsync("api/changes")).Body, StringComparison.Ordinal);
+        Assert.Equal(400, (await App.GetAsync("api/changes?count=501")).Status);
+    }
+
+    [Fact]
+    public async Task Objects_NameTheirServices_ButNotTheirData()
+    {
+        ByteString data = ByteString.CopyFromUtf8("hidden");
+        await cluster.Client.Networks.CreateAsync(NetworkBuilder.Overlay("back").Encrypted());
+        await cluster.Client.Secrets.CreateAsync(new SecretSpec { Annotations = new Annotations { Name = "key" }, Data = data });
+        await cluster.Client.Configs.CreateAsync(new ConfigSpec { Annotations = new Annotations { Name = "site" }, Data = data });
+        string id = (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("user", 0).Network("back")
+            .Container(static c => c.Image("web:1").Secret("key").Config("site").Volume("data", "/data")))).Id;
+        await cluster.Client.Secrets.CreateVersionAsync("key", data);
+
+        ApiResult result = await App.GetAsync("api/objects");
+        ClusterObjects all = result.Json.Deserialize(DashboardJson.Default.ClusterObjects)!;
+
+        Assert.Equal(
+            ["back encrypted", "key earlier version", "site ", "data "],
+            all.Networks.Concat(all.Secrets).Concat(all.Configs).Concat(all.Volumes).Where(o => o.Services.Contains(id))
+                .Select(static o => $"{o.Name} {string.Concat(o.Remarks)}"));
+        Assert.Empty(Assert.Single(all.Secrets, static s => s.Name == "key.v2").Services);
+        Assert.DoesNotMatch($"hidden|{data.ToBase64()}", result.Body);
     }
 
     [Fact]

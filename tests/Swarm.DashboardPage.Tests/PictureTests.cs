@@ -80,12 +80,28 @@ public sealed class PictureTests(LargeCluster cluster)
         await service.RemoveAsync(cancellationToken: TestContext.Current.CancellationToken);
     }
 
-    private static async Task SaveAsync(Tab tab, string name)
+    internal static async Task SaveAsync(Tab tab, string name)
     {
         string file = Path.Combine(Tool.Root, "artifacts", "dashboard", $"dashboard-{name}.png");
         await tab.SaveAsync(file);
 
         Assert.Empty(tab.Errors);
         Assert.True(new FileInfo(file).Length > 10_000, $"{file} is nearly empty");
+    }
+}
+
+/// <summary>Takes the pictures of a cluster with six nodes.</summary>
+[Collection(SmallCluster.Name)]
+public sealed class SmallPictureTests(SmallCluster cluster)
+{
+    [Theory]
+    [InlineData("overview", "/", ".node .meter")]
+    [InlineData("stack", "/stacks/shop", "td.number span")]
+    [InlineData("changes", "/changes", "td")]
+    public async Task Page_WithSixNodes_IsPictured(string name, string page, string selector)
+    {
+        await using Tab tab = await cluster.OpenAsync(page, new() { Width = 1440, Height = 1100 });
+        await tab.SeeAsync(selector);
+        await PictureTests.SaveAsync(tab, name);
     }
 }

@@ -24,6 +24,12 @@ internal sealed record ServiceDetails(
     /// <summary>Gets the last runs of a job in words, newest first. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
+    /// <summary>Gets the automatic scaling. Null if the service has never scaled by itself.</summary>
+    public ScalingRow? Scaling { get; init; }
+
+    /// <summary>Gets the host names of the service with their certificates. Host names without HTTPS have the kind <c>http</c>.</summary>
+    public IReadOnlyList<CertificateRow> Hosts { get; init; } = [];
+
     /// <summary>Gets advice for a problem of the complete service. Null if there is none.</summary>
     public string? Advice { get; init; }
 }

@@ -60,7 +60,23 @@ internal sealed record ChangeRow(
 /// <param name="Load">The load of the last day, oldest first. Times without a measurement are missing.</param>
 /// <param name="Certificates">The certificates, with problems first, then by their expiry.</param>
 /// <param name="Jobs">The next run of each job with a schedule, earliest first.</param>
-internal sealed record Overview(DateTimeOffset Now, IReadOnlyList<LoadRow> Load, IReadOnlyList<CertificateRow> Certificates, IReadOnlyList<NextRun> Jobs);
+/// <param name="Scaling">The state of each service that scales by itself, with its last decision. Problems are first, then new decisions.</param>
+internal sealed record Overview(
+    DateTimeOffset Now, IReadOnlyList<LoadRow> Load, IReadOnlyList<CertificateRow> Certificates, IReadOnlyList<NextRun> Jobs, IReadOnlyList<ScalingRow> Scaling);
+
+/// <summary>The automatic scaling of a service.</summary>
+/// <param name="Service">The id of the service.</param>
+/// <param name="Rule">The settings in words. Example: "2 to 20 tasks, by cpu=70%". Null if the service no longer scales by itself.</param>
+/// <param name="Problem">The reason why the service cannot scale as it should. Null if there is none.</param>
+/// <param name="Decisions">The last changes of the number of tasks, newest first.</param>
+internal sealed record ScalingRow(string Service, string? Rule, string? Problem, IReadOnlyList<DecisionRow> Decisions);
+
+/// <summary>A change of the number of tasks by automatic scaling.</summary>
+/// <param name="At">The time of the change.</param>
+/// <param name="From">The number before.</param>
+/// <param name="To">The number after.</param>
+/// <param name="Reason">The reason with its numbers.</param>
+internal sealed record DecisionRow(DateTimeOffset? At, ulong From, ulong To, string Reason);
 
 /// <summary>The average use by all tasks during 5 minutes.</summary>
 /// <param name="At">The start of these minutes.</param>

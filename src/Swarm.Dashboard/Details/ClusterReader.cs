@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
 using Swarm.Api;
@@ -68,9 +69,55 @@ internal sealed class ClusterReader(SwarmClient client)
             where next is not null
             orderby next
             select new NextRun(service.Id, next.Value, schedule.Expression);
-        IEnumerable<CertificateRow> certificates = await ReadCertificatesAsync(cancel);
-        return new Overview(now, load, [.. certificates.OrderBy(static c => c.Problem is null).ThenBy(static c => c.ExpiresAt)], [.. jobs]);
+        IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
+            .Concat((await ReadHostsAsync(null, cancel)).Where(static h => h.Kind == "host"))
+            .OrderBy(static c => c.Problem is null).ThenBy(static c => c.ExpiresAt);
+        IEnumerable<ScalingRow> scaling = (await ReadScalingAsync([.. services.Where(static s => ScalingSettings.Find(s.Spec) is not null)], 1, cancel))
+            .OrderBy(static s => s.Problem is null).ThenByDescending(static s => s.Decisions is [var last] ? last.At : null);
+        return new Overview(now, load, [.. certificates], [.. jobs], [.. scaling]);
     }
+
+    /// <summary>Reads the host names of a service.</summary>
+    /// <param name="service">The name of the service. Null for all services.</param>
+    /// <param name="cancel">Cancels the call.</param>
+    public async Task<IReadOnlyList<CertificateRow>> ReadHostsAsync(string? service, CancellationToken cancel) =>
+    [
+        .. from host in (await ListAsync(HostRecords.Kind, [], cancel)).Select(HostRecords.Read).OfType<HostStatus>()
+           where service is null || host.Services.Contains(service)
+           orderby host.Host
+           select new CertificateRow(host.Source == HostStatus.Types.Source.None ? "http" : "host", host.Host, host.ExpiresAt.ToTime())
+           {
+               Problem = Texts.OrNull(host.Problem),
+           },
+    ];
+
+    /// <summary>Reads the automatic scaling of services. A service that has never scaled by itself has no row.</summary>
+    /// <param name="services">The services.</param>
+    /// <param name="decisions">The maximum number of decisions of each service.</param>
+    /// <param name="cancel">Cancels the call.</param>
+    public async Task<IReadOnlyList<ScalingRow>> ReadScalingAsync(IReadOnlyList<Service> services, int decisions, CancellationToken cancel)
+    {
+        string[] names = [.. services.Select(static s => ScalingRecords.GetName(s.Id))];
+        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ScalingRecords.Kind, names, cancel)).ToLookup(ScalingRecords.GetServiceId);
+        return
+        [
+            .. from service in services
+               let status = ScalingRecords.Read(stored[service.Id].FirstOrDefault())
+               let rule = Describe(service.Spec)
+               where rule is not null || status.Decisions.Count > 0
+               select new ScalingRow(
+                   service.Id,
+                   rule,
+                   rule is null ? null : Texts.OrNull(status.Problem),
+                   [.. status.Decisions.Reverse().Take(decisions).Select(static d => new DecisionRow(d.DecidedAt.ToTime(), d.FromReplicas, d.ToReplicas, d.Reason))]),
+        ];
+    }
+
+    private static string? Describe(ServiceSpec spec) => ScalingSettings.Find(spec) is { } settings
+        ? string.Create(
+            CultureInfo.InvariantCulture,
+            $"{settings.Min} to {settings.Max} tasks, by {spec.Annotations.Labels.GetValueOrDefault(ScalingSettings.OnLabel) ?? settings.Targets[0].Source}")
+        : null;
 
     private static bool IsUpdate(ChangeRecord change) => change is { Action: ChangeRecord.Types.Action.Changed, SpecVersion: > 0 };
 

@@ -23,6 +23,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
     {
         ServiceStory story = await client.Services.ExplainAsync(id, cancellationToken);
         ServiceHistory history = await client.Services.GetHistoryAsync(id, cancellationToken);
+        var cluster = new ClusterReader(client);
         return new ServiceDetails(
             story.Summary,
             [.. story.Slots.Select(Create)],
@@ -34,6 +35,8 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Advice = Texts.OrNull(story.Advice),
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
+            Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling] ? scaling : null,
+            Hosts = await cluster.ReadHostsAsync(ServiceRows.NameOf(history.Service), cancellationToken),
         };
     }
 

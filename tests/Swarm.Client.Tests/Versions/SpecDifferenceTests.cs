@@ -8,6 +8,18 @@ namespace Swarm.Client.Tests.Versions;
 public sealed class SpecDifferenceTests
 {
     [Fact]
+    public void Changes_OfCommonSettings_AreReadable()
+    {
+        ServiceSpec before = Swarm.Specs.ServiceBuilder.Replicated("web").Image("web:1");
+        ServiceSpec after = Swarm.Specs.ServiceBuilder.From(before.Clone()).Label("a.b", "c").Limit(0.5, "512m").Publish(8080, 80)
+            .Container(static c => c.Env("A", "1").Hostname("web"));
+
+        Assert.Equal(
+            ["environment variable: A=1", "hostname: web", "label a.b: c", "memory limit: 512 MiB", "port: 8080:80/tcp", "processor limit: 0.5"],
+            SpecDifference.Between(before, after).Select(static c => $"{c.Name}: {c.After}").Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public void Between_EqualSpecs_IsEmpty() => Assert.Empty(SpecDifference.Between(TestObjects.Spec("web"), TestObjects.Spec("web")));
 
     [Fact]

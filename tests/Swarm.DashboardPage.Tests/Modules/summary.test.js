@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 import { Cluster } from '/page/scripts/model/cluster.js';
-import { findNotices, healthOf, summarize } from '/page/scripts/model/summary.js';
+import { findNotices, findStacks, healthOf, splitAtGaps, summarize } from '/page/scripts/model/summary.js';
 import { needsExplanation, nodeState, progressText, serviceState, taskState } from '/page/scripts/model/states.js';
 import { equal } from './equal.js';
 
@@ -43,6 +43,18 @@ export default {
       slot('starting', 1, { advice: 'See the output.' }),
       slot('crashLoop', 1),
     ].map(needsExplanation));
+  },
+
+  'gives a stack the state of its worst service, and does not count jobs'() {
+    const cluster = create([], [
+      { stack: 'shop', desired: 2, running: 2 }, { stack: 'shop', phase: 'paused', desired: 3, running: 1 },
+      { stack: 'shop', mode: 'replicated-job', desired: 7 }, { desired: 1 },
+    ]);
+    equal([['shop', 'update failed', 3, 5]], findStacks(cluster).map((stack) => [stack.name, stack.state.text, stack.running, stack.desired]));
+  },
+
+  'does not connect measurements across a gap'() {
+    equal([[0, 5], [15]], splitAtGaps([0, 5, 15].map((at) => ({ at })), 5).map((part) => part.map((point) => point.at)));
   },
 
   'describes the cluster'() {

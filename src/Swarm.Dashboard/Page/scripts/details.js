@@ -32,8 +32,8 @@ export function details(path, version) {
   return entry;
 }
 
-/** Gets data about which the live stream does not notify. It is requested again every 10 seconds. */
-export const polled = (path) => details(path, Math.floor(Date.now() / pollInterval));
+/** Gets data about which the live stream does not notify. It is requested again every 10 seconds, and when `version` changes. */
+export const polled = (path, version = '') => details(path, `${version} ${Math.floor(Date.now() / pollInterval)}`);
 
 async function load(path, entry, version) {
   entry.isLoading = true;

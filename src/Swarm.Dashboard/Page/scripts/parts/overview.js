@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The panels below the picture of the cluster: the load of the last day, updates, certificates, jobs and changes.
+// The panels below the picture of the cluster: the load of the last day, updates, certificates, jobs, changes and scaling.
 
 import { app } from '../app.js';
 import { polled } from '../details.js';
@@ -25,12 +25,15 @@ export function overview() {
     h('section', { class: 'panel load' }, h('header', null, h('h2', null, 'Load in the last 24 hours')), loaded(known, load)),
     panel('Updates', updates()),
     panel('Certificates', loaded(known, (data) => items(data.certificates, certificate, 'No certificate is known.'))),
-    panel('Next jobs', loaded(known, (data) =>
-      items(data.jobs.filter((run) => app.cluster.services.has(run.service)), job, 'No job has a schedule.'))),
-    h('section', { class: 'panel last' },
-      h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
-      loaded(polled(`changes?count=${maxItems}`), (changes) => items(changes, change, 'No change is known.'))));
+    panel('Next jobs', loaded(known, (data) => items(data.jobs.filter(exists), job, 'No job has a schedule.'))),
+    h('div', { class: 'last' },
+      h('section', { class: 'panel' },
+        h('header', null, h('h2', null, 'Last changes'), h('a', { class: 'small', href: to('changes') }, 'All changes')),
+        loaded(polled(`changes?count=${maxItems}`), (changes) => items(changes, change, 'No change is known.'))),
+      known.data?.scaling.length > 0 && panel('Automatic scaling', items(known.data.scaling.filter(exists), scaling))));
 }
+
+const exists = (row) => app.cluster.services.has(row.service);
 
 function load(data) {
   const nodes = [...app.cluster.nodes.values()].filter((node) => node.state === 'ready');
@@ -83,10 +86,14 @@ function updates() {
 
 const owners = { root: () => 'root of the cluster', node: () => 'nodes', client: (name) => `client ${name}`, host: (name) => name };
 
+/** Shows host names with their certificates. */
+export const hostList = (hosts) => items(hosts, (host) => host.kind === 'http'
+  ? [h('span', null, host.name), h('span', { class: 'muted' }, 'without HTTPS')] : certificate(host));
+
 // Nodes and host names get their certificates automatically, and can have short ones.
 function certificate({ kind, name, expiresAt, problem }) {
   const left = new Date(expiresAt) - Date.now();
-  const text = !expiresAt ? 'none yet' : left < 0 ? 'expired' : `expires ${until(expiresAt)}`;
+  const text = !expiresAt ? 'no certificate' : left < 0 ? 'expired' : `expires ${until(expiresAt)}`;
   const needsUser = left < warningTime && (kind === 'root' || kind === 'client');
   return [
     h('span', { title: kind === 'node' ? `The certificate of ${name} expires first.` : null }, owners[kind](name)),
@@ -98,6 +105,12 @@ function certificate({ kind, name, expiresAt, problem }) {
 
 const job = ({ service, at, schedule }) =>
   [serviceLink(service), h('time', { class: 'muted', datetime: at, title: `${dateTime(at)} (${schedule})` }, until(at))];
+
+const scaling = ({ service, rule, problem, decisions: [last] }) => [
+  h('span', null, serviceLink(service), last && `: ${last.from ?? 0} → ${count(last.to ?? 0, 'task')}`),
+  problem ? stateOf({ kind: 'busy', text: 'limited' }) : h('span', { class: 'muted' }, when(last?.at)),
+  h('p', { class: 'muted small' }, problem ?? last?.reason ?? rule),
+];
 
 const change = (row) => [h('span', null, h('strong', null, row.author), ' ', deed(row)), h('span', { class: 'muted' }, when(row.at))];
 

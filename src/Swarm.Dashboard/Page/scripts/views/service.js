@@ -1,26 +1,29 @@
 // SPDX-License-Identifier: Apache-2.0
 import { app } from '../app.js';
-import { details } from '../details.js';
+import { polled } from '../details.js';
 import { h } from '../dom.js';
+import { count } from '../format.js';
 import { isJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
 import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, when } from '../parts/basics.js';
 import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
+import { hostList } from '../parts/overview.js';
 import { advice, obstacles, slotStories } from '../parts/stories.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
 import { to } from '../router.js';
 import { missing } from './missing.js';
 
+const maxDecisions = 5;
 const path = { title: 'Services', address: '#/services' };
 
 /** Draws the page of a service: its tasks and problems, its logs, or its history. */
 export function serviceView([id, tab = '']) {
   const service = app.cluster.services.get(id);
   if (!service) return missing('service', path);
-  const known = tab === 'logs' ? {} : details(`services/${encodeURIComponent(id)}`, app.cluster.versionOf(id));
+  const known = tab === 'logs' ? {} : polled(`services/${encodeURIComponent(id)}`, app.cluster.versionOf(id));
   return {
     title: service.name,
     content: [
@@ -61,9 +64,21 @@ function overview(service, { data, error }) {
         ['Id', h('span', { class: 'mono' }, service.id)],
       ]), data && h('details', null, h('summary', null, 'All settings'), settingList(data.settings))),
       usagePanel(app.cluster, service.id)),
+    (data?.scaling || data?.hosts.length > 0) && h('div', { class: 'columns', key: 'automatic' },
+      data.scaling && scalingPanel(data.scaling), data.hosts.length > 0 && panel('Host names and certificates', hostList(data.hosts))),
     h('section', { class: 'panel', key: 'tasks' },
       h('header', null, h('h2', null, 'Tasks')), taskTable('service-tasks', app.cluster.tasksOf(service.id), { usage })),
   ];
+}
+
+function scalingPanel({ rule, problem, decisions }) {
+  const list = (part) => h('ul', { class: 'items' }, part.map(({ at, from = 0, to: after = 0, reason }) => h('li', null,
+    h('span', null, h('strong', null, `${from} → ${count(after, 'task')}`), `: ${reason}`), h('span', { class: 'muted' }, when(at)))));
+  return panel('Automatic scaling',
+    h('p', { class: 'muted' }, rule ? `${rule}.` : 'It is switched off.'),
+    problem && h('p', null, h('strong', null, 'Problem: '), problem),
+    decisions.length > 0 && list(decisions.slice(0, maxDecisions)),
+    decisions.length > maxDecisions && h('details', null, h('summary', null, 'Earlier decisions'), list(decisions.slice(maxDecisions))));
 }
 
 function progress(service, data) {
