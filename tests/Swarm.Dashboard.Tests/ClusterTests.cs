@@ -186,6 +186,18 @@ public sealed class ClusterTests(DashboardCluster cluster) : IClassFixture<Dashb
     }
 
     [Fact]
+    public async Task Service_WithPorts_SaysWhereItSeesTheAddressesOfClients()
+    {
+        string id = (await cluster.Client.Services.CreateAsync(ServiceBuilder.Replicated("published", 0).Image("web:1")
+            .Publish(8080, 80, new PublishOptions { KeepsAddress = false }).PublishOnHost(8443, 443))).Id;
+        await cluster.Cluster.WaitUntilAsync("the ports are allocated", state => state.Get<Service>(id)?.Endpoint?.Ports.Count == 2);
+
+        Assert.Equal(
+            ["8080: translated, because keep-address=false is set", "8443: the tasks see the addresses of the clients"],
+            (await App.GetAsync($"api/services/{id}")).GetTexts("clientAddresses").Order(StringComparer.Ordinal));
+    }
+
+    [Fact]
     public async Task Logs_ContainTheLinesOfAllTasks()
     {
         string id = await cluster.RunAsync("logged", 3);

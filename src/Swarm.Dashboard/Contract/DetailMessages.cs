@@ -24,6 +24,9 @@ internal sealed record ServiceDetails(
     /// <summary>Gets the last runs of a job in words, newest first. Texts without the last full stop.</summary>
     public IReadOnlyList<string> Runs { get; init; } = [];
 
+    /// <summary>Gets for each published port whether the tasks see the addresses of its clients. Texts without the last full stop.</summary>
+    public IReadOnlyList<string> ClientAddresses { get; init; } = [];
+
     /// <summary>Gets the automatic scaling. Null if the service has never scaled by itself.</summary>
     public ScalingRow? Scaling { get; init; }
 

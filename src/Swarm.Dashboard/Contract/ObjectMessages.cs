@@ -62,7 +62,11 @@ internal sealed record ChangeRow(
 /// <param name="Jobs">The next run of each job with a schedule, earliest first.</param>
 /// <param name="Scaling">The state of each service that scales by itself, with its last decision. Problems are first, then new decisions.</param>
 internal sealed record Overview(
-    DateTimeOffset Now, IReadOnlyList<LoadRow> Load, IReadOnlyList<CertificateRow> Certificates, IReadOnlyList<NextRun> Jobs, IReadOnlyList<ScalingRow> Scaling);
+    DateTimeOffset Now,
+    IReadOnlyList<LoadRow> Load,
+    IReadOnlyList<CertificateRow> Certificates,
+    IReadOnlyList<NextRun> Jobs,
+    IReadOnlyList<ScalingRow> Scaling);
 
 /// <summary>The automatic scaling of a service.</summary>
 /// <param name="Service">The id of the service.</param>

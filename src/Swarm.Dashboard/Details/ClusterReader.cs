@@ -33,7 +33,8 @@ internal sealed class ClusterReader(SwarmClient client)
         (Resource Resource, ChangeRecord Record)[] records = [.. ChangeRecords.Read(await ListAsync(ChangeRecords.Kind, [], cancel)).Take(count)];
         string[] prefixes =
         [
-            .. records.Select(static r => r.Record).Where(IsUpdate).Select(static r => ServiceRevisions.GetNamePrefix(r.ObjectId)).Distinct(StringComparer.Ordinal),
+            .. records.Select(static r => r.Record).Where(IsUpdate).Select(static r => ServiceRevisions.GetNamePrefix(r.ObjectId))
+                .Distinct(StringComparer.Ordinal),
         ];
         ILookup<string?, ServiceRevision?> revisions = (prefixes.Length == 0 ? [] : await ListAsync(ServiceRevisions.Kind, prefixes, cancel))
             .ToLookup(ServiceRevisions.GetServiceId, ServiceRevisions.Read);
@@ -77,6 +78,25 @@ internal sealed class ClusterReader(SwarmClient client)
         return new Overview(now, load, [.. certificates], [.. jobs], [.. scaling]);
     }
 
+    /// <summary>Reads whether the tasks of a service see the addresses of their clients. Ports with the same result have one text.</summary>
+    public async Task<IReadOnlyList<string>> ReadClientAddressesAsync(Service service, CancellationToken cancel)
+    {
+        if (service.Endpoint is not { Ports.Count: > 0 } endpoint)
+        {
+            return [];
+        }
+
+        IReadOnlyList<Node> nodes = await client.Nodes.ListAsync(null, cancel);
+        IReadOnlyList<ClusterTask> tasks = await client.Tasks.ListAsync(new() { ServiceIds = { service.Id }, DesiredStates = { TaskState.Running } }, cancel);
+        return
+        [
+            .. from port in endpoint.Ports
+               group port.PublishedPort > 0 ? port.PublishedPort : port.TargetPort by ClientAddressReports.WhyTranslated(service, port, nodes, tasks) into ports
+               select $"{string.Join(", ", ports.Distinct())}: "
+                   + (ports.Key.Length == 0 ? "the tasks see the addresses of the clients" : $"translated, because {ports.Key}"),
+        ];
+    }
+
     /// <summary>Reads the host names of a service.</summary>
     /// <param name="service">The name of the service. Null for all services.</param>
     /// <param name="cancel">Cancels the call.</param>
@@ -98,7 +118,8 @@ internal sealed class ClusterReader(SwarmClient client)
     public async Task<IReadOnlyList<ScalingRow>> ReadScalingAsync(IReadOnlyList<Service> services, int decisions, CancellationToken cancel)
     {
         string[] names = [.. services.Select(static s => ScalingRecords.GetName(s.Id))];
-        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ScalingRecords.Kind, names, cancel)).ToLookup(ScalingRecords.GetServiceId);
+        ILookup<string?, Resource> stored = (names.Length == 0 ? [] : await ListAsync(ScalingRecords.Kind, names, cancel))
+            .ToLookup(ScalingRecords.GetServiceId);
         return
         [
             .. from service in services
@@ -109,7 +130,8 @@ internal sealed class ClusterReader(SwarmClient client)
                    service.Id,
                    rule,
                    rule is null ? null : Texts.OrNull(status.Problem),
-                   [.. status.Decisions.Reverse().Take(decisions).Select(static d => new DecisionRow(d.DecidedAt.ToTime(), d.FromReplicas, d.ToReplicas, d.Reason))]),
+                   [.. status.Decisions.Reverse().Take(decisions)
+                       .Select(static d => new DecisionRow(d.DecidedAt.ToTime(), d.FromReplicas, d.ToReplicas, d.Reason))]),
         ];
     }
 

@@ -19,7 +19,7 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services)
         .ToLookup(static use => use.Key, static use => use.Id);
 
     /// <summary>Creates all rows.</summary>
-    public ClusterObjects Create(IReadOnlyList<Network> networks, IReadOnlyList<Secret> secrets, IReadOnlyList<Config> configs, IReadOnlyList<Volume> volumes) =>
+    public ClusterObjects Create(IEnumerable<Network> networks, IEnumerable<Secret> secrets, IEnumerable<Config> configs, IEnumerable<Volume> volumes) =>
         new(
             Order(networks.Select(Create)),
             Order(CreateVersions(secrets, ObjectKind.Secret)),

@@ -36,6 +36,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
             Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling] ? scaling : null,
+            ClientAddresses = await cluster.ReadClientAddressesAsync(history.Service, cancellationToken),
             Hosts = await cluster.ReadHostsAsync(ServiceRows.NameOf(history.Service), cancellationToken),
         };
     }

@@ -51,7 +51,8 @@ internal sealed class LoadHistory
     {
         HashSet<string> missing = [.. report.MissingNodeIds];
         Dictionary<string, Resources> measured = nodes
-            .Where(n => n is { Status.State: NodeStatus.Types.State.Ready, Description.Resources: { NanoCpus: > 0, MemoryBytes: > 0 } } && !missing.Contains(n.Id))
+            .Where(n => n is { Status.State: NodeStatus.Types.State.Ready, Description.Resources: { NanoCpus: > 0, MemoryBytes: > 0 } }
+                && !missing.Contains(n.Id))
             .ToDictionary(static n => n.Id, static n => n.Description.Resources, StringComparer.Ordinal);
         TaskUsage[] tasks = [.. report.Tasks.Where(t => measured.ContainsKey(t.NodeId))];
         if (measured.Count == 0)

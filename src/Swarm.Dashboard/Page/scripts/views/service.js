@@ -61,6 +61,7 @@ function overview(service, { data, error }) {
         ['Runs', h('span', { class: 'mono' }, service.work)],
         ['Mode', service.mode.replace('-', ' ')],
         ['Ports', service.ports],
+        ['Client addresses', data?.clientAddresses.length > 0 && data.clientAddresses.map((text) => h('p', null, text))],
         ['Id', h('span', { class: 'mono' }, service.id)],
       ]), data && h('details', null, h('summary', null, 'All settings'), settingList(data.settings))),
       usagePanel(app.cluster, service.id)),
