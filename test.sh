@@ -20,7 +20,7 @@ EndToEnd          10       only:WalkthroughTests,ReadmeStepsTests,ControlErrorTe
 Kernel            5        no                                                        yes
 Install           5        no                                                        not:AnsibleTests,ArmReleaseTests
 Docker+installed  3        no                                                        only:TaskOnEngineTests,NetworkedClusterTests,ImageLayersTests
-DashboardPage     3        no                                                        not:PictureTests
+DashboardPage     3        no                                                        not:PictureTests,SmallPictureTests
 Hosting           2        yes                                                       yes
 Networking        2        not:Overlays.*                                            yes
 Runtime           2        yes                                                       yes

@@ -89,19 +89,3 @@ public sealed class PictureTests(LargeCluster cluster)
         Assert.True(new FileInfo(file).Length > 10_000, $"{file} is nearly empty");
     }
 }
-
-/// <summary>Takes the pictures of a cluster with six nodes.</summary>
-[Collection(SmallCluster.Name)]
-public sealed class SmallPictureTests(SmallCluster cluster)
-{
-    [Theory]
-    [InlineData("overview", "/", ".node .meter")]
-    [InlineData("stack", "/stacks/shop", "td.number span")]
-    [InlineData("changes", "/changes", "td")]
-    public async Task Page_WithSixNodes_IsPictured(string name, string page, string selector)
-    {
-        await using Tab tab = await cluster.OpenAsync(page, new() { Width = 1440, Height = 1100 });
-        await tab.SeeAsync(selector);
-        await PictureTests.SaveAsync(tab, name);
-    }
-}

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
+using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
@@ -69,7 +70,7 @@ internal sealed class ClusterReader(SwarmClient client)
             let next = schedule?.GetNext(now)
             where next is not null
             orderby next
-            select new NextRun(service.Id, next.Value, schedule.Expression);
+            select new NextRun(service.Id, next.GetValueOrDefault(), schedule!.Expression);
         IEnumerable<CertificateRow> certificates = (await ReadCertificatesAsync(cancel))
             .Concat((await ReadHostsAsync(null, cancel)).Where(static h => h.Kind == "host"))
             .OrderBy(static c => c.Problem is null).ThenBy(static c => c.ExpiresAt);
@@ -167,7 +168,7 @@ internal sealed class ClusterReader(SwarmClient client)
     private async Task<List<CertificateRow>> ReadCertificatesAsync(CancellationToken cancel)
     {
         IEnumerable<CertificateRow> roots = (await client.Clusters.ListAsync(null, cancel))
-            .Select(static c => new CertificateRow("root", c.Name, GetExpiry(c.RootCa?.CaCert)));
+            .Select(static c => new CertificateRow("root", ObjectNaming.GetName(c), GetExpiry(c.RootCa?.CaCert)));
 
         // A node that is down renews its certificate when it is back.
         IEnumerable<CertificateRow> nodes = (await client.Nodes.ListAsync(null, cancel))
@@ -189,7 +190,7 @@ internal sealed class ClusterReader(SwarmClient client)
         return all;
     }
 
-    private async Task<IReadOnlyList<Resource>> ListAsync(string kind, string[] prefixes, CancellationToken cancel)
+    private async Task<RepeatedField<Resource>> ListAsync(string kind, string[] prefixes, CancellationToken cancel)
     {
         var request = new ListResourcesRequest { Filters = new() { Kind = kind, NamePrefixes = { prefixes } } };
         return (await ApiCalls.CallAsync(new Control.ControlClient(client.Invoker).ListResourcesAsync(request, cancellationToken: cancel))).Resources;

@@ -173,7 +173,7 @@ internal sealed class ControlService : Control.ControlBase
     public override Task<RemoveNetworkResponse> RemoveNetwork(RemoveNetworkRequest request, ServerCallContext context)
     {
         RequireId<Network>(request.NetworkId + request.Name);
-        var changes = new ChangeRecorder(context);
+        var changes = new AuthorRecorder(context);
         return SubmitAsync<RemoveNetworkResponse>(nameof(RemoveNetwork), context, tx =>
         {
             Network network = ReadNetwork(tx, request.NetworkId, request.Name);
@@ -381,7 +381,7 @@ internal sealed class ControlService : Control.ControlBase
         [CallerMemberName] string name = "")
         where T : class, IStoreObject
     {
-        var changes = new ChangeRecorder(context);
+        var changes = new AuthorRecorder(context);
         return SubmitAsync<TResponse>(name, context, tx =>
         {
             T? before = changedId is null ? null : tx.Get<T>(changedId);
@@ -397,7 +397,7 @@ internal sealed class ControlService : Control.ControlBase
         where TResponse : new()
     {
         RequireId<T>(id);
-        var changes = new ChangeRecorder(context);
+        var changes = new AuthorRecorder(context);
         return SubmitAsync<TResponse>(name, context, tx =>
         {
             T stored = Read<T>(tx, id);

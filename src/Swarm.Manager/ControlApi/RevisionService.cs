@@ -28,7 +28,7 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
     public override Task<RollBackToRevisionResponse> RollBack(RollBackToRevisionRequest request, ServerCallContext context)
     {
         RequestedObjects.RequireId<Service>(request.ServiceId);
-        var changes = new ChangeRecorder(context);
+        var changes = new AuthorRecorder(context);
         return _writer.SubmitAsync<RollBackToRevisionResponse>(
             "RollBackToRevision",
             tx =>

@@ -60,7 +60,7 @@ public sealed class LoadHistoryTests
         int calls = 0;
 
         Task running = _history.RunAsync(() => ++calls == 1 ? throw new InvalidOperationException() : cluster.Client, time, stop.Token);
-        await Eventually.TrueAsync("there is a measurement", () =>
+        await Eventually.TrueAsync(() =>
         {
             time.Advance(Volatile.Read(ref calls) < 2 ? LoadHistory.Interval : TimeSpan.Zero);
             return _history.Read(time.GetUtcNow()).Count > 0;

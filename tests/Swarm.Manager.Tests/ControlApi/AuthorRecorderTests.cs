@@ -11,7 +11,7 @@ using ServiceBuilder = Swarm.Specs.ServiceBuilder;
 
 namespace Swarm.Manager.Tests.ControlApi;
 
-public sealed class ChangeRecorderTests
+public sealed class AuthorRecorderTests
 {
     [Theory]
     [InlineData(CallerRole.Manager, "n1", "", "", "manager one")]

@@ -13,7 +13,7 @@ using Action = Swarm.Api.Ext.ChangeRecord.Types.Action;
 namespace Swarm.Manager.ControlApi;
 
 /// <summary>Stores who made a change, in the transaction of this change. <see cref="ChangeRecords"/> reads the records. Immutable.</summary>
-internal sealed class ChangeRecorder(ServerCallContext context)
+internal sealed class AuthorRecorder(ServerCallContext context)
 {
     private readonly ICallerIdentity? _caller = context.FindCaller();
     private readonly CallOrigin _origin = CallOrigin.Read(context.RequestHeaders ?? Metadata.Empty);
