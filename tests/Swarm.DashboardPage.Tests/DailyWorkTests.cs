@@ -20,7 +20,7 @@ public sealed class DailyWorkTests(SmallCluster cluster)
             await tab.SeeAsync(".overview li", text);
         }
 
-        Assert.Empty(await tab.FindBarriersAsync());
+        Assert.Equal("", string.Join('\n', await tab.FindBarriersAsync()));
         Assert.Empty(tab.Errors);
     }
 
@@ -49,7 +49,7 @@ public sealed class DailyWorkTests(SmallCluster cluster)
             await tab.SeeAsync("h1", link == "More" ? "Networks" : link);
             await tab.SeeAsync("td", text);
 
-            Assert.Empty(await tab.FindBarriersAsync());
+            Assert.Equal("", string.Join('\n', await tab.FindBarriersAsync()));
             Assert.Equal(Screens.Phone.Width, await tab.RunAsync<int>("() => Math.max(innerWidth, document.documentElement.scrollWidth)"));
         }
 

@@ -14,7 +14,7 @@ public sealed class SmallPictureTests(SmallCluster cluster)
     [InlineData("changes", "/changes", "td")]
     public async Task Page_WithSixNodes_IsPictured(string name, string page, string selector)
     {
-        await using Tab tab = await cluster.OpenAsync(page, new() { Width = 1440, Height = 1100 });
+        await using Tab tab = await cluster.OpenAsync(page, new() { Width = 1440, Height = 960 });
         await tab.SeeAsync(selector);
         await PictureTests.SaveAsync(tab, name);
     }

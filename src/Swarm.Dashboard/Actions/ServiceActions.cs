@@ -38,6 +38,11 @@ internal sealed class ServiceActions(Service service, ClusterSnapshot state)
         spec.Replicated.Replicas = replicas;
         List<string> effects = [], warnings = [];
         AddScaling(spec, effects, warnings);
+        if (ScalingSettings.Find(service.Spec) is not null)
+        {
+            warnings.Add($"This ends the automatic scaling of {_name}. To switch it on again, roll the service back.");
+        }
+
         return Plan(
             string.Create(CultureInfo.InvariantCulture, $"Scale {_name} from {current.Replicas} to {Tasks(replicas)}?"),
             string.Create(CultureInfo.InvariantCulture, $"Scale to {replicas}"),

@@ -19,11 +19,12 @@ namespace Swarm.Dashboard.Details;
 internal sealed class ClusterReader(SwarmClient client)
 {
     /// <summary>Reads the networks, secrets, configs and volumes.</summary>
-    public async Task<ClusterObjects> ReadObjectsAsync(CancellationToken cancel) => new ObjectRows(await client.Services.ListAsync(null, cancel)).Create(
-        await client.Networks.ListAsync(null, cancel),
-        await client.Secrets.ListAsync(null, cancel),
-        await client.Configs.ListAsync(null, cancel),
-        await client.Volumes.ListAsync(null, cancel));
+    public async Task<ClusterObjects> ReadObjectsAsync(CancellationToken cancel) =>
+        new ObjectRows(await client.Services.ListAsync(null, cancel), await ListHostsAsync(cancel)).Create(
+            await client.Networks.ListAsync(null, cancel),
+            await client.Secrets.ListAsync(null, cancel),
+            await client.Configs.ListAsync(null, cancel),
+            await client.Volumes.ListAsync(null, cancel));
 
     /// <summary>Reads the last changes, newest first.</summary>
     /// <param name="count">The maximum number of changes.</param>
@@ -103,7 +104,7 @@ internal sealed class ClusterReader(SwarmClient client)
     /// <param name="cancel">Cancels the call.</param>
     public async Task<IReadOnlyList<CertificateRow>> ReadHostsAsync(string? service, CancellationToken cancel) =>
     [
-        .. from host in (await ListAsync(HostRecords.Kind, [], cancel)).Select(HostRecords.Read).OfType<HostStatus>()
+        .. from host in await ListHostsAsync(cancel)
            where service is null || host.Services.Contains(service)
            orderby host.Host
            select new CertificateRow(host.Source == HostStatus.Types.Source.None ? "http" : "host", host.Host, host.ExpiresAt.ToTime())
@@ -189,6 +190,9 @@ internal sealed class ClusterReader(SwarmClient client)
 
         return all;
     }
+
+    private async Task<HostStatus[]> ListHostsAsync(CancellationToken cancel) =>
+        [.. (await ListAsync(HostRecords.Kind, [], cancel)).Select(HostRecords.Read).OfType<HostStatus>()];
 
     private async Task<RepeatedField<Resource>> ListAsync(string kind, string[] prefixes, CancellationToken cancel)
     {

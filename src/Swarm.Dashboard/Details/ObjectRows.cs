@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Dashboard.Contract;
@@ -9,7 +10,7 @@ using Swarm.Dashboard.Rows;
 namespace Swarm.Dashboard.Details;
 
 /// <summary>Creates the rows of networks, secrets, configs and volumes, and finds the services that use them. Pure.</summary>
-internal sealed class ObjectRows(IReadOnlyList<Service> services)
+internal sealed class ObjectRows(IReadOnlyList<Service> services, IReadOnlyList<HostStatus> hosts)
 {
     private const string Published = "published ports";
 
@@ -95,7 +96,10 @@ internal sealed class ObjectRows(IReadOnlyList<Service> services)
         select CreateRow(v.Data, kind) with
         {
             Driver = Texts.OrNull((v.Data as Secret)?.Spec?.Driver?.Name),
-            Remarks = Remarks(v.Number < newest ? "earlier version" : null),
+            Remarks = Remarks(
+                v.Number < newest ? "earlier version" : null,
+                v.Data is Secret { Internal: true } ? "kept by the managers" : null,
+                hosts.Any(h => h.SecretId == v.Data.Id) ? "certificate in use" : null),
         };
 
     // The cluster has no objects for these volumes. A node creates one when a task first needs it.

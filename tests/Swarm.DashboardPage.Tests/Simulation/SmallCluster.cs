@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Grpc.Core.Interceptors;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,10 +16,8 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.Dashboard.Live;
 using Swarm.DashboardPage.Tests.Browsing;
-using Swarm.Orchestration;
 using Swarm.Rpc;
 using Swarm.Specs;
-using Swarm.Store;
 using Swarm.Testing;
 using TestCluster = Swarm.Testing.TestCluster;
 
@@ -45,12 +45,12 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
         await _cluster.Client.Clients.CreateAsync("ci");
         var ana = new SwarmClient(new CallOrigin("dashboard", "ana").AddTo(_cluster.Client.Invoker));
         await (await ana.Services.UpdateAsync("shop_api", static spec => ServiceBuilder.From(spec).Image("shop/api:4.3").Limit(2, "512m"))).WaitAsync(Wait);
-        await _cluster.Writer.SubmitAsync("history", AddScalingAndHosts);
+        var reader = new SwarmClient(_cluster.Client.Invoker.Intercept(new EarlierDay(_cluster.State.GetByName<Service>("shop_web")!.Id)));
 
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(_cluster.Client).AddSingleton(CreateDay([.. _cluster.State.All<Node>()]));
+        builder.Services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(reader).AddSingleton(CreateDay([.. _cluster.State.All<Node>()]));
         _site = builder.Build();
         _site.MapSwarmDashboard("").AllowAnonymous();
         await _site.StartAsync();
@@ -108,25 +108,6 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
     private static ServiceBuilder Create(string name, int replicas, string image) =>
         ServiceBuilder.Replicated(name, replicas).Image(image).Label(ObjectNaming.StackLabel, name.Split('_')[0]);
 
-    private static void AddScalingAndHosts(IStoreTransaction tx)
-    {
-        Timestamp After(double hours) => Timestamp.FromDateTimeOffset(tx.Now.ToDateTimeOffset().AddHours(hours));
-        void Add(string kind, string name, IMessage payload)
-        {
-            ManagedKinds.EnsureExists(tx, kind, "");
-            tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = new Annotations { Name = name }, Kind = kind, Payload = Any.Pack(payload) });
-        }
-
-        ScalingDecision[] decisions =
-        [
-            new() { DecidedAt = After(-6), FromReplicas = 12, ToReplicas = 19, Reason = "cpu is 110% for each task, the target is 70%" },
-            new() { DecidedAt = After(-2), FromReplicas = 19, ToReplicas = 12, Reason = "cpu is 41% for each task, the target is 70%" },
-        ];
-        Add(ScalingRecords.Kind, ScalingRecords.GetName(tx.GetByName<Service>("shop_web")!.Id), new ScalingStatus { Decisions = { decisions } });
-        var host = new HostStatus { Host = "shop.example.com", Services = { "shop_web" }, ExpiresAt = After(61 * 24) };
-        Add(HostRecords.Kind, HostRecords.GetName(host.Host), host);
-    }
-
     // The dashboard did not run for one hour of this day.
     private static LoadHistory CreateDay(Node[] nodes)
     {
@@ -148,4 +129,35 @@ public sealed class SmallCluster : ICollectionFixture<SmallCluster>, IAsyncLifet
 
         return day;
     }
+}
+
+/// <summary>Responds with decisions of scaling and with a certificate. Real ones would need hours of load, and an authority.</summary>
+internal sealed class EarlierDay(string serviceId) : Interceptor
+{
+    public override AsyncUnaryCall<TResponse> AsyncUnaryCall<TRequest, TResponse>(
+        TRequest request, ClientInterceptorContext<TRequest, TResponse> context, AsyncUnaryCallContinuation<TRequest, TResponse> continuation)
+    {
+        if (request is not ListResourcesRequest { Filters.Kind: (ScalingRecords.Kind or HostRecords.Kind) and var kind })
+        {
+            return continuation(request, context);
+        }
+
+        ScalingDecision[] decisions =
+        [
+            new() { DecidedAt = After(-6), FromReplicas = 12, ToReplicas = 19, Reason = "cpu is 110% for each task, the target is 70%" },
+            new() { DecidedAt = After(-2), FromReplicas = 19, ToReplicas = 12, Reason = "cpu is 41% for each task, the target is 70%" },
+        ];
+        var resource = new Resource
+        {
+            Kind = kind,
+            Annotations = new Annotations { Name = $"{kind}.{serviceId}" },
+            Payload = kind == ScalingRecords.Kind
+                ? Any.Pack(new ScalingStatus { Decisions = { decisions } })
+                : Any.Pack(new HostStatus { Host = "shop.example.com", Services = { "shop_web" }, ExpiresAt = After(61 * 24) }),
+        };
+        object response = new ListResourcesResponse { Resources = { resource } };
+        return new(Task.FromResult((TResponse)response), Task.FromResult(new Metadata()), static () => default, static () => [], static () => { });
+    }
+
+    private static Timestamp After(int hours) => Timestamp.FromDateTimeOffset(TimeProvider.System.GetUtcNow().AddHours(hours));
 }

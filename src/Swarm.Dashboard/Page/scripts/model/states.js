@@ -51,7 +51,9 @@ export function serviceState(service) {
     case 'paused': return { kind: 'bad', text: 'update failed' };
     case 'rolledBack': return { kind: 'bad', text: 'rolled back' };
     case 'stopped': return { kind: 'bad', text: 'stopped' };
-    case 'converged': return isJob(service) ? { kind: 'idle', text: 'completed' } : { kind: 'good', text: 'running' };
+    case 'converged':
+      if (isJob(service)) return { kind: 'idle', text: 'completed' };
+      return service.desired === 0 ? { kind: 'idle', text: 'no tasks' } : { kind: 'good', text: 'running' };
     default:
       if (service.isUpdating) return { kind: 'busy', text: 'updating' };
       if (isJob(service)) return { kind: 'busy', text: 'running' };

@@ -79,7 +79,7 @@ function updates() {
   return items(recent, (service) => [
     serviceLink(service.id),
     hasFailed(service) ? stateOf(healthOf(app.cluster, service))
-      : h('span', { class: 'muted' }, service.isUpdating ? `${service.updated} of ${service.desired} updated` : when(service.updateAt)),
+      : h('span', { class: 'muted' }, service.isUpdating ? `${service.updated} of ${service.desired} updated` : ['updated ', when(service.updateAt)]),
     service.isUpdating && progressBar(service),
   ], 'No service was updated in the last 24 hours.');
 }

@@ -76,7 +76,10 @@ export const secretsView = () => page(['secrets', 'configs'], 'The dashboard nev
 export const volumesView = () => page(['volumes'], 'A local volume is listed while a service uses it. With the driver local, each node has its own data.');
 
 /** Shows the objects that belong to a stack, or that its services use. */
-export const stackObjects = (owner) => loaded(polled('objects'), (data) => Object.keys(kinds).map((kind) => {
-  const rows = data[kind].filter((row) => row.stack === owner || usersOf(row).some((service) => service.stack === owner));
-  return rows.length > 0 && panel(kinds[kind].title, objectTable(kind, rows, stack));
-}));
+export const stackObjects = (owner) => loaded(polled('objects'), (data) => {
+  const [networks, secrets, configs, volumes] = Object.keys(kinds).map((kind) => {
+    const rows = data[kind].filter((row) => row.stack === owner || usersOf(row).some((service) => service.stack === owner));
+    return rows.length > 0 && panel(kinds[kind].title, objectTable(kind, rows, stack));
+  });
+  return [networks, (secrets || configs) && h('div', { class: 'columns' }, secrets, configs), volumes];
+});

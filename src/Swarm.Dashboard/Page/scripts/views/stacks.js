@@ -23,8 +23,8 @@ const columns = [
     title: 'Tasks', descending: true,
     sort: (stack) => stack.desired, cell: (stack) => h('span', { class: 'measure' }, progressBar(stack), taskCount(stack)),
   },
-  { title: 'Services', number: true, descending: true, sort: (stack) => stack.services.length, cell: (stack) => number(stack.services.length) },
   { title: 'Ports', cell: (stack) => stack.services.map((service) => service.ports).filter(Boolean).join(', ') },
+  { title: 'Services', number: true, descending: true, sort: (stack) => stack.services.length, cell: (stack) => number(stack.services.length) },
   { title: 'Processors', number: true, descending: true, sort: (stack) => stack.usage?.cpus ?? 0, cell: (stack) => cpuUse(stack.usage) },
   { title: 'Memory', number: true, descending: true, sort: (stack) => stack.usage?.memoryBytes ?? 0, cell: (stack) => memoryUse(stack.usage) },
 ];
@@ -49,11 +49,11 @@ export function stackView([name, tab = '']) {
   return {
     title: name,
     content: [
-      heading({ path, title: name, words: stack ? [stateOf(stack.state), ` ${progressText(stack)}.`] : 'This stack has no services.' }),
+      heading({ path, title: name, words: stack ? `${count(stack.services.length, 'service')}. ${progressText(stack)}.` : 'This stack has no services.' }),
       subtabs('Parts of the stack', ['stacks', name], tab, [['', 'Overview'], ['changes', 'Changes']]),
       tab === 'changes'
         ? panel(null, loaded(polled('changes'), (changes) => changeTable(changes.filter((change) => change.stack === name))))
-        : [stack && panel('Services', serviceTable(stack.services)), stackObjects(name)],
+        : [stack && panel('Services', serviceTable(stack.services.map((service) => ({ ...service, stack: null })))), stackObjects(name)],
     ],
   };
 }

@@ -17,7 +17,7 @@ export function topView(page) {
   const { value } = window.swarmTheme;
   return [
     h('button', { type: 'button', class: 'skip', onclick: () => document.querySelector('h1')?.focus() }, 'Go to the content'),
-    h('a', { class: 'brand', href: '#/' }, logo(), h('span', null, 'Swarm')),
+    h('a', { class: 'brand', href: '#/', 'aria-label': 'Swarm' }, logo(), h('span', null, 'Swarm')),
     h('nav', { class: 'tabs', 'aria-label': 'Pages' }, tabs.map(([name, title, picture]) => h('a', {
       key: title, href: `#/${name}`, 'aria-current': page === name ? 'page' : null,
     }, icon(picture), title)),
