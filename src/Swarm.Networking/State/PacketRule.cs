@@ -9,6 +9,9 @@ namespace Swarm.Networking.State;
 /// <summary>The point at which a packet filter rule processes packets.</summary>
 internal enum PacketHook
 {
+    /// <summary>Processes incoming packets before connection tracking (raw PREROUTING).</summary>
+    BeforeTracking,
+
     /// <summary>Marks incoming packets (mangle PREROUTING).</summary>
     MarkArriving,
 
@@ -23,6 +26,9 @@ internal enum PacketHook
 
     /// <summary>Translates the destination of packets from this namespace before the rules of other programs (nat OUTPUT).</summary>
     TranslateLocalFirst,
+
+    /// <summary>Changes outgoing packets after IPVS (mangle POSTROUTING). Only for nftables.</summary>
+    Leaving,
 
     /// <summary>Translates the source of outgoing packets (nat POSTROUTING).</summary>
     TranslateLeaving,
@@ -75,6 +81,9 @@ internal sealed record PacketRule(PacketHook Hook, PacketAction Action)
 
     /// <summary>Whether the rule matches only the first packets of connections, before there was a reply.</summary>
     public bool IsNew { get; init; }
+
+    /// <summary>Whether the rule lets clients wait for a task. It must exist before the last task gets no connections.</summary>
+    public bool IsForWaiting { get; init; }
 }
 
 /// <summary>The action of a rule for matching packets.</summary>
@@ -93,7 +102,20 @@ internal abstract record PacketAction
 
     public sealed record Drop : PacketAction;
 
+    /// <summary>
+    /// Sends a text to the <see cref="Firewall.PacketLog"/> of the namespace, at most <see cref="MaxPerSecond"/> times per second. Later rules
+    /// still see the packet.
+    /// </summary>
+    /// <param name="Text">Up to 63 characters, without spaces and quotes.</param>
+    public sealed record Report(string Text) : PacketAction
+    {
+        public const int MaxPerSecond = 2;
+    }
+
     public sealed record SetMark(uint Mark) : PacketAction;
+
+    /// <summary>More matches and an action in the format of <c>nft</c>. Only nftables supports this.</summary>
+    public sealed record Statement(string Text) : PacketAction;
 
     /// <summary>Redirects the connection to one of several targets, according to their weights.</summary>
     /// <param name="Targets">The targets. Weights must be greater than 0. If the port is 0, the destination port does not change.</param>

@@ -7,9 +7,13 @@ using Swarm.Manager;
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Tests the commands for services that scale by themselves, with a manager.</summary>
-public sealed class ScalingCommandTests
+public sealed class ScalingCommandTests : IDisposable
 {
     private const string Create = "service create --name web --image nginx --no-resolve-image ";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("swarm-scaling-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
     [InlineData("--replicas 5..2", "the minimum of 5 replicas is above the maximum of 2")]
@@ -24,6 +28,8 @@ public sealed class ScalingCommandTests
     [InlineData("--replicas 1..2 --mode global", "only a replicated service")]
     [InlineData("--replicas 0..2", "nothing can start the service")]
     [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count the connections")]
+    [InlineData("--replicas 0..2 --publish 8080:80,local=true", "local=true cannot start the service")]
+    [InlineData("--replicas 1..2 --scale-on connections=10 --endpoint-mode dnsrr", "count only connections to a published port")]
     [InlineData("--scale-on cpu=70%", "--scale-on needs a range")]
     public async Task Create_InvalidSettings_SaysWhatToDo(string flags, string error)
     {
@@ -43,7 +49,7 @@ public sealed class ScalingCommandTests
         Assert.Matches(@"0/7 +2\.\.20", (await CtlAsync(manager, "service ls")).Output);
         Assert.Contains("2..20 replicas on cpu=70%,memory=1g", (await CtlAsync(manager, "service inspect web")).Output);
         Assert.Contains("from 2 to 7: much load.", (await CtlAsync(manager, "service why web")).Output);
-        Assert.Matches(@"(?s)\n2 \* [^\n]*  annotations.labels\[team\]: added a\n.*from 2 to 7", (await CtlAsync(manager, "service history web")).Output);
+        Assert.Matches(@"(?s)\n2 \* [^\n]*  label team: added a\n.*from 2 to 7", (await CtlAsync(manager, "service history web")).Output);
 
         Assert.Contains("web no longer scales by itself", (await CtlAsync(manager, "service update web --replicas 7")).Error);
         Assert.Null(ScalingSettings.Find(Web(manager).Spec));
@@ -56,8 +62,7 @@ public sealed class ScalingCommandTests
     {
         const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
         await using TestManager manager = await TestManager.StartAsync();
-        using var directory = new TemporaryDirectory();
-        string path = directory.At("compose.yml");
+        string path = Path.Combine(_directory, "compose.yml");
         await File.WriteAllTextAsync(path, Compose);
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
         await DecideAsync(manager, 3, 7);

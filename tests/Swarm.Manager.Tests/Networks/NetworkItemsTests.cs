@@ -89,10 +89,69 @@ public sealed class NetworkItemsTests
         NetworkService item = Read(NetworkItems.Create(service))!.Service;
         Assert.Equal(["a", "ingress"], item.VirtualAddresses.Select(static a => a.NetworkId));
         Assert.Equal("shop", item.Stack);
+        Assert.False(item.ScalesToZero);
         Assert.Equal(["www"], item.VirtualAddresses[0].Aliases);
         Assert.Equal([NetworkSamples.AddressOf("a", "web")], item.VirtualAddresses[0].Addresses);
         Assert.Equal(
             new PublishedServicePort { Port = port, IsLocal = true, HostAddress = "192.0.2.1" }, Assert.Single(item.Ports));
+    }
+
+    [Theory]
+    [InlineData("0..5", true)]
+    [InlineData("1..5", false)]
+    public void Service_WithARangeOfReplicas_LetsClientsWaitIfTheMinimumIsZero(string range, bool expected)
+    {
+        Service service = NetworkSamples.Service("web", "a");
+        service.Spec.Replicated = new ReplicatedService();
+        service.Spec.Annotations.Labels[ScalingSettings.ReplicasLabel] = range;
+
+        Assert.Equal(expected, Read(NetworkItems.Create(service))!.Service.ScalesToZero);
+    }
+
+    [Fact]
+    public void Service_WithKeepAddressFalse_HasATranslatedPort()
+    {
+        Service service = NetworkSamples.Service("web", "ingress");
+        service.Endpoint.Ports.Add(new PortConfig { TargetPort = 80, PublishedPort = 30000 });
+        service.Spec.Annotations.Labels["swarm.ext.v1.publish.80-tcp"] = "keep-address=false";
+
+        Assert.True(Assert.Single(Read(NetworkItems.Create(service))!.Service.Ports).IsTranslated);
+    }
+
+    [Theory]
+    [InlineData("", true)]
+    [InlineData("older node", false)]
+    [InlineData("older kernel", false)]
+    [InlineData("host port", false)]
+    [InlineData("macvlan", false)]
+    [InlineData("internal", false)]
+    public void Task_AcceptsClientAddresses_OnlyIfItsRepliesReturn(string obstacle, bool accepts)
+    {
+        var engine = new EngineDescription();
+        if (obstacle != "older node")
+        {
+            engine.Labels[ClientAddresses.Label] = obstacle == "older kernel" ? "needs Linux 5.17" : ClientAddresses.Kept;
+        }
+
+        var ingress = new Network { Id = "ingress", Spec = new NetworkSpec { Ingress = true, Internal = obstacle == "internal" } };
+        var other = new Network
+        {
+            Id = "other",
+            DriverState = new Driver { Name = obstacle == "macvlan" ? obstacle : "overlay" },
+            Ipam = new IPAMOptions { Configs = { new IPAMConfig { Subnet = "10.0.1.0/24" } } },
+        };
+        var port = new PortConfig { PublishMode = obstacle == "host port" ? PortConfig.Types.PublishMode.Host : default };
+        var task = new ClusterTask
+        {
+            Id = "t1",
+            Status = new ClusterTaskStatus { State = TaskState.Running },
+            Endpoint = new Endpoint { Ports = { port } },
+            Networks = { new NetworkAttachment { Network = ingress, Addresses = { "10.0.0.5/24" } }, new NetworkAttachment { Network = other } },
+        };
+
+        NetworkTask item = Read(NetworkItems.Create(task, NetworkSamples.Node("n1").WithDescription(new NodeDescription { Engine = engine })))!.Task;
+
+        Assert.Equal((accepts, accepts ? "10.0.1.0/24" : ""), (item.AcceptsClientAddresses, string.Concat(item.OtherRanges)));
     }
 
     [Fact]
