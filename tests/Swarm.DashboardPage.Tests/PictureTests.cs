@@ -80,7 +80,7 @@ public sealed class PictureTests(LargeCluster cluster)
         await service.RemoveAsync(cancellationToken: TestContext.Current.CancellationToken);
     }
 
-    private static async Task SaveAsync(Tab tab, string name)
+    internal static async Task SaveAsync(Tab tab, string name)
     {
         string file = Path.Combine(Tool.Root, "artifacts", "dashboard", $"dashboard-{name}.png");
         await tab.SaveAsync(file);

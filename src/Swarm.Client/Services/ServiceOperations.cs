@@ -318,7 +318,10 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
     {
         var request = new ListResourcesRequest
         {
-            Filters = new() { NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id), ScalingRecords.GetName(service.Id) } },
+            Filters = new()
+            {
+                NamePrefixes = { ServiceRevisions.GetNamePrefix(service.Id), ScalingRecords.GetName(service.Id), ChangeRecords.GetNamePrefix(service.Id) },
+            },
         };
         ListResourcesResponse stored = await CallAsync(
             Control.ListResourcesAsync(request, cancellationToken: cancellationToken));

@@ -23,6 +23,7 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
     {
         ServiceStory story = await client.Services.ExplainAsync(id, cancellationToken);
         ServiceHistory history = await client.Services.GetHistoryAsync(id, cancellationToken);
+        var cluster = new ClusterReader(client);
         return new ServiceDetails(
             story.Summary,
             [.. story.Slots.Select(Create)],
@@ -34,6 +35,9 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
             Advice = Texts.OrNull(story.Advice),
             Problems = [.. story.PortProblems, .. story.NodeProblems],
             Runs = story.Runs,
+            Scaling = await cluster.ReadScalingAsync([history.Service], ScalingRecords.MaxDecisions, cancellationToken) is [var scaling] ? scaling : null,
+            ClientAddresses = await cluster.ReadClientAddressesAsync(history.Service, cancellationToken),
+            Hosts = await cluster.ReadHostsAsync(ServiceRows.NameOf(history.Service), cancellationToken),
         };
     }
 
@@ -62,6 +66,8 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
         ServiceRevision? before = null;
         foreach (ServiceRevision revision in history.Revisions)
         {
+            // After a rollback, the author has changed an earlier revision.
+            before = history.Revisions.FirstOrDefault(r => r.Number == revision.BasedOn) ?? before;
             IReadOnlyList<SettingChange> changes = before?.Spec is { } old && revision.Spec is { } spec
                 ? SettingChanges.Between(old, spec)
                 : [];
@@ -69,7 +75,11 @@ internal sealed class StoryReader(SwarmClient client, LiveFeed feed)
                 revision.Number,
                 revision.Number == history.Current,
                 revision.CreatedAt.ToTime(),
-                showsValues ? changes : SettingChanges.WithoutValues(changes)));
+                showsValues ? changes : SettingChanges.WithoutValues(changes))
+            {
+                Author = Texts.OrNull(revision.Author),
+                RestoredBy = Texts.OrNull(revision.RestoredBy),
+            });
             before = revision;
         }
 

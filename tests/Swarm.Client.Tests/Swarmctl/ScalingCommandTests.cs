@@ -49,7 +49,7 @@ public sealed class ScalingCommandTests : IDisposable
         Assert.Matches(@"0/7 +2\.\.20", (await CtlAsync(manager, "service ls")).Output);
         Assert.Contains("2..20 replicas on cpu=70%,memory=1g", (await CtlAsync(manager, "service inspect web")).Output);
         Assert.Contains("from 2 to 7: much load.", (await CtlAsync(manager, "service why web")).Output);
-        Assert.Matches(@"(?s)\n2 \* [^\n]*  annotations.labels\[team\]: added a\n.*from 2 to 7", (await CtlAsync(manager, "service history web")).Output);
+        Assert.Matches(@"(?s)\n2 \* [^\n]*  label team: added a\n.*from 2 to 7", (await CtlAsync(manager, "service history web")).Output);
 
         Assert.Contains("web no longer scales by itself", (await CtlAsync(manager, "service update web --replicas 7")).Error);
         Assert.Null(ScalingSettings.Find(Web(manager).Spec));

@@ -1,31 +1,35 @@
 // SPDX-License-Identifier: Apache-2.0
 import { app } from '../app.js';
-import { details } from '../details.js';
+import { polled } from '../details.js';
 import { h } from '../dom.js';
+import { count } from '../format.js';
 import { isJob, needsExplanation, progressText } from '../model/states.js';
 import { healthOf } from '../model/summary.js';
 import { openAction } from '../parts/action.js';
 import { badge, empty, facts, heading, panel, progressBar, stateOf, subtabs, when } from '../parts/basics.js';
-import { changeList, settingList } from '../parts/changes.js';
+import { changeList, settingList, withoutRestart } from '../parts/changes.js';
 import { logPanel } from '../parts/log.js';
+import { hostList } from '../parts/overview.js';
 import { advice, obstacles, slotStories } from '../parts/stories.js';
 import { taskTable } from '../parts/tasks.js';
 import { usagePanel } from '../parts/usage.js';
+import { to } from '../router.js';
 import { missing } from './missing.js';
 
+const maxDecisions = 5;
 const path = { title: 'Services', address: '#/services' };
 
 /** Draws the page of a service: its tasks and problems, its logs, or its history. */
 export function serviceView([id, tab = '']) {
   const service = app.cluster.services.get(id);
   if (!service) return missing('service', path);
-  const known = tab === 'logs' ? {} : details(`services/${encodeURIComponent(id)}`, app.cluster.versionOf(id));
+  const known = tab === 'logs' ? {} : polled(`services/${encodeURIComponent(id)}`, app.cluster.versionOf(id));
   return {
     title: service.name,
     content: [
       heading({
         path, title: service.name, actions: app.access.canChange && actions(service),
-        words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && badge(service.stack)],
+        words: [stateOf(healthOf(app.cluster, service)), ' ', service.stack && ['in the stack ', h('a', { href: to('stacks', service.stack) }, service.stack)]],
       }),
       subtabs('Parts of the service', ['services', id], tab, [['', 'Tasks'], ['logs', 'Logs'], ['history', 'History']]),
       tab === 'logs' ? logPanel({ service: id }) : tab === 'history' ? history(service, known) : overview(service, known),
@@ -57,12 +61,25 @@ function overview(service, { data, error }) {
         ['Runs', h('span', { class: 'mono' }, service.work)],
         ['Mode', service.mode.replace('-', ' ')],
         ['Ports', service.ports],
+        ['Client addresses', data?.clientAddresses.length > 0 && data.clientAddresses.map((text) => h('p', null, text))],
         ['Id', h('span', { class: 'mono' }, service.id)],
       ]), data && h('details', null, h('summary', null, 'All settings'), settingList(data.settings))),
       usagePanel(app.cluster, service.id)),
+    (data?.scaling || data?.hosts.length > 0) && h('div', { class: 'columns', key: 'automatic' },
+      data.scaling && scalingPanel(data.scaling), data.hosts.length > 0 && panel('Host names and certificates', hostList(data.hosts))),
     h('section', { class: 'panel', key: 'tasks' },
       h('header', null, h('h2', null, 'Tasks')), taskTable('service-tasks', app.cluster.tasksOf(service.id), { usage })),
   ];
+}
+
+function scalingPanel({ rule, problem, decisions }) {
+  const list = (part) => h('ul', { class: 'items' }, part.map(({ at, from = 0, to: after = 0, reason }) => h('li', null,
+    h('span', null, h('strong', null, `${from} → ${count(after, 'task')}`), `: ${reason}`), h('span', { class: 'muted' }, when(at)))));
+  return panel('Automatic scaling',
+    h('p', { class: 'muted' }, rule ? `${rule}.` : 'It is switched off.'),
+    problem && h('p', null, h('strong', null, 'Problem: '), problem),
+    decisions.length > 0 && list(decisions.slice(0, maxDecisions)),
+    decisions.length > maxDecisions && h('details', null, h('summary', null, 'Earlier decisions'), list(decisions.slice(maxDecisions))));
 }
 
 function progress(service, data) {
@@ -91,14 +108,11 @@ function problems(data, error) {
       data.missingNodes.length > 0 && h('li', { key: 'nodes' }, h('p', null, 'These nodes have no task of the service:'), obstacles(data.missingNodes))));
 }
 
-// A restart only increases a counter.
-const restartSetting = 'task.force_update';
-
 function revisionChanges(revision, isOldest) {
   if (revision.changes.length === 0) return h('p', { class: 'muted' }, isOldest ? 'The oldest known settings.' : 'The differences are not known.');
-  const changes = revision.changes.filter((change) => change.name !== restartSetting);
+  const changes = withoutRestart(revision.changes);
   return [
-    changes.length < revision.changes.length && h('p', null, 'Somebody restarted the tasks.'),
+    changes.length < revision.changes.length && h('p', null, 'The tasks were restarted.'),
     changes.length > 0 && changeList(changes),
   ];
 }
@@ -111,10 +125,11 @@ function history(service, { data, error }) {
       h('div', { class: 'toolbar' },
         h('h3', null, `Revision ${revision.number}`),
         revision.isCurrent && badge('current', 'accent'),
-        h('span', { class: 'muted' }, when(revision.at)),
+        h('span', { class: 'muted' }, when(revision.at), revision.author && ` by ${revision.author}`),
         !revision.isCurrent && app.access.canChange && h('button', {
           type: 'button',
           onclick: () => openAction({ kind: 'rollBack', id: service.id, revision: revision.number }, `Return to revision ${revision.number}?`),
         }, 'Return to these settings')),
+      revision.restoredBy && h('p', { class: 'muted' }, `Restored by ${revision.restoredBy}.`),
       revisionChanges(revision, i === data.history.length - 1)))));
 }
