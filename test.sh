@@ -105,10 +105,10 @@ report() {
 missing() {
   case "${1%+installed}" in
     Swarm.Unix.Tests) ! need_kernel_headers ;;
-    Swarm.EndToEnd.Tests) [ $all = yes ] && ! need_prometheus ;;
+    Swarm.EndToEnd.Tests) [ $all = yes ] && ! { need_prometheus && need pebble pebble; } ;;
     Swarm.DashboardPage.Tests) ! need_browser ;;
     Swarm.Docker.Tests)
-      ! { need_engine && need_current_docker && need faketime faketime && need_python_client && need_docker_modules && need_prometheus; } ;;
+      ! { need_engine && need_current_docker && need faketime faketime pebble pebble && need_python_client && need_docker_modules && need_prometheus; } ;;
     Swarm.Install.Tests)
       ! { need_engine && need_current_docker && need debootstrap debootstrap systemd-container systemd-nspawn openssh-client ssh &&
         { [ ${#parts[@]} -eq 0 ] || need ansible-core ansible-playbook; }; } ;;

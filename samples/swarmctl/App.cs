@@ -87,6 +87,7 @@ internal static class App
             new SecretCommands(cli).Build(),
             new ConfigCommands(cli).Build(),
             NetworkCommands.Build(cli),
+            HostCommands.Build(cli),
             VolumeCommands.Build(cli),
             ImageCommands.Build(cli),
             BackupCommands.Backup(cli),

@@ -114,7 +114,7 @@ internal static partial class SwarmdCommand
         [
             StateDir, Hostname, .. ClusterFlags.All, .. UnlockKeyFlags.All, ListenRemote, ListenControl, Advertise, ListenMetrics, SendTraces,
             LogLevelName, EngineAddr, Executors, KeepTasks, ProcessUser, Networks, DataPathAddr, DockerGossip, VolumePlugins, GenericResources,
-            NoExec, .. DockerApiFlags.All, .. StandaloneFlags.All, .. DashboardFlags.All, Check, version,
+            NoExec, .. DockerApiFlags.All, .. StandaloneFlags.All, .. DashboardFlags.All, .. GatewayFlags.All, Check, version,
         ];
         foreach (Option option in options)
         {
@@ -344,6 +344,11 @@ internal static partial class SwarmdCommand
         if (!isShort && DashboardFlags.Read(parsed) is { } dashboard)
         {
             DashboardListener.Add(host.Services, dashboard);
+        }
+
+        if (!isShort)
+        {
+            GatewayFlags.Apply(parsed, host.Services);
         }
 
         using IHost built = host.Build();

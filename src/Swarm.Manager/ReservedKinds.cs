@@ -8,13 +8,13 @@ using Swarm.Orchestration.Jobs;
 namespace Swarm.Manager.ControlApi;
 
 /// <summary>
-/// The kinds of resources that only the managers write: clients, leases, former root certificates, earlier specs of services, moves of
+/// The kinds of resources that only the managers write: host names, clients, leases, former root certificates, earlier specs of services, moves of
 /// tasks, and requested runs of jobs. Users cannot change them with the control API, and backups do not contain them.
 /// </summary>
 internal static class ReservedKinds
 {
     private static readonly string[] Kinds =
-        [ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind];
+        [HostRecords.Kind, ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind];
 
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
     /// <param name="kind">The kind. Upper and lower case do not matter.</param>

@@ -92,6 +92,9 @@ public sealed class SwarmManager : IAsyncDisposable
         var watch = _parts.Add(new WatchService(Writer, Box("watch"), read: read));
         _networks = _parts.Add(new NetworksService(Writer, _dispatcher, options.NetworkStreams, Box("networks"), Log<NetworksService>()));
         _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
+        var gateways = new GatewayService(Writer);
+        Mailbox hosts = Box("hosts");
+        _parts.Add(new ReactorRunner(() => new HostKeeper(Writer, gateways, hosts, Log<HostKeeper>()), Writer, hosts, Log<HostKeeper>()));
         _group.OnFailure(watch.End);
         if (options.Managers is { } managers && _group.CanChange)
         {
@@ -132,6 +135,7 @@ public sealed class SwarmManager : IAsyncDisposable
             Api.Watch.BindService(watch),
             Ext.Backup.BindService(new BackupService(Writer, time, $"Swarm.Manager {Version}", read, backupLimits, Log<BackupService>())),
             Ext.Clients.BindService(new ClientsService(Writer, issuer, time, ManagerStatuses, read, Log<ClientsService>(), external)),
+            Ext.Gateways.BindService(gateways),
             Ext.Jobs.BindService(new JobService(Writer, read)),
             Ext.Revisions.BindService(new RevisionService(Writer, ManagerStatuses)),
             Ext.Rebalancing.BindService(new RebalanceService(Writer, time, placement, read)),
@@ -203,13 +207,14 @@ public sealed class SwarmManager : IAsyncDisposable
     }
 
     /// <summary>
-    /// Gets the role of workers that call the methods for clients. The cluster setting <see cref="WorkerClients.Label"/> defines it.
-    /// Servers of this manager need it to check their callers.
+    /// Gets the role of a worker that calls the methods for clients. The cluster setting <see cref="WorkerClients.Label"/> defines it.
+    /// A worker that may run a gateway can always read. Servers of this manager need the role to check their callers.
     /// </summary>
-    /// <returns>The role. <see cref="CallerRole.None"/> if workers may not call these methods.</returns>
+    /// <param name="nodeId">The id of the worker.</param>
+    /// <returns>The role. <see cref="CallerRole.None"/> if the worker may not call these methods.</returns>
     /// <exception cref="SwarmException"><see cref="SwarmErrorCode.Unavailable"/>: the manager is starting and does not know the setting
     /// yet.</exception>
-    public CallerRole GetWorkerClientRole()
+    public CallerRole GetWorkerClientRole(string nodeId)
     {
         // Until the manager knows a leader, it still reads old settings from its log. A rejection would end the watches of programs on
         // workers.
@@ -223,7 +228,7 @@ public sealed class SwarmManager : IAsyncDisposable
         {
             WorkerClients.Full => CallerRole.Client,
             WorkerClients.ReadOnly => CallerRole.ReadOnlyClient,
-            _ => CallerRole.None,
+            _ => GatewayLabels.IsAllowedOn(Writer.Committed.Get<Node>(nodeId)) ? CallerRole.ReadOnlyClient : CallerRole.None,
         };
     }
 

@@ -18,4 +18,14 @@ internal static partial class GatewayLog
 
     [LoggerMessage(EventId = 1103, Level = LogLevel.Debug, Message = "published {Services} services with {Endpoints} endpoints")]
     public static partial void ServicesUpdated(ILogger logger, int services, int endpoints);
+
+    [LoggerMessage(EventId = 1104, Level = LogLevel.Warning,
+        Message = "the gateway cannot get the certificates. The last ones stay in use: {Reason}")]
+    public static partial void CertificatesNotUpdated(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 1105, Level = LogLevel.Error, Message = "the gateway cannot use the new certificate of {Host}: {Reason}")]
+    public static partial void CertificateNotUsable(ILogger logger, string host, string reason);
+
+    [LoggerMessage(EventId = 1106, Level = LogLevel.Information, Message = "the gateway serves HTTP at {Http} and HTTPS at {Https}")]
+    public static partial void GatewayStarted(ILogger logger, string http, string https);
 }

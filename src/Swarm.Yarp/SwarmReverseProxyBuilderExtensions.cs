@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Swarm.Core;
 using Swarm.ServiceDiscovery;
-using Swarm.Yarp;
 using Swarm.Yarp.Proxying;
 using Swarm.Yarp.Publishing;
 using Yarp.ReverseProxy.Configuration;

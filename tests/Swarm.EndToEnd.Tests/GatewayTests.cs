@@ -1,12 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Swarm.Api;
 using Swarm.Client;
+using Swarm.Core;
 using Swarm.Specs;
-using Swarm.Yarp;
 
 namespace Swarm.EndToEnd.Tests;
 
-/// <summary>Runs the sample Gateway in front of a service whose tasks are processes.</summary>
+/// <summary>Runs a web application with YARP in front of a service whose tasks are processes.</summary>
 public sealed class GatewayTests
 {
     private const int Clients = 4;
@@ -24,9 +28,8 @@ public sealed class GatewayTests
     {
         await using TestCluster cluster = await TestCluster.StartAsync(workers: 1);
         string address = $"http://127.0.0.1:{TestCluster.FreePort()}";
-        await using NodeProcess gateway = NodeProcess.StartProgram(
-            Tool.Path("Gateway"), [], "--urls", address, "--socket", cluster.Socket, "--Logging:LogLevel:Default=Warning");
         await using var swarm = new SwarmClient(cluster.Socket);
+        await using WebApplication gateway = await StartGatewayAsync(swarm, address);
         ServiceHandle web = await swarm.Services.CreateAsync(
             ServiceBuilder.Replicated("web")
                 .Process(static process => process.Command(Tool.Replica).RunningWhenListening())
@@ -36,7 +39,7 @@ public sealed class GatewayTests
             Cancellation);
         await web.WaitAsync(Wait, cancellationToken: Cancellation);
         await using var load = new GatewayLoad(new Uri(address));
-        await Eventually.TrueAsync("the gateway publishes the service", load.TryAsync, () => Task.FromResult(gateway.Output));
+        await Eventually.TrueAsync("the gateway publishes the service", load.TryAsync);
 
         load.Start(Clients);
         await SeeTasksAsync(1);
@@ -58,11 +61,25 @@ public sealed class GatewayTests
             await Eventually.TrueAsync(
                 $"exactly {count} tasks of web run and respond",
                 async () => await FindRunningAsync() is var running && running.Length == count && load.HaveResponded(running),
-                () => Task.FromResult($"{string.Join('\n', load.Failures)}\n{gateway.Output}"));
+                () => Task.FromResult(string.Join('\n', load.Failures)));
         }
 
         async Task<string[]> FindRunningAsync() => [.. (await swarm.Tasks.ListAsync(cancellationToken: Cancellation))
             .Where(static t => t.Status.State == TaskState.Running)
             .Select(static t => t.Id)];
+    }
+
+    private static async Task<WebApplication> StartGatewayAsync(SwarmClient swarm, string address)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder(["--urls", address]);
+        builder.Logging.ClearProviders();
+        builder.Services.AddSingleton(swarm).AddReverseProxy().LoadFromSwarm();
+        builder.Services.AddServiceDiscovery().ConfigureHttpClientDefaults(static http => http.AddServiceDiscovery());
+        WebApplication app = builder.Build();
+        HttpClient byName = app.Services.GetRequiredService<IHttpClientFactory>().CreateClient();
+        app.MapGet("/by-name", async context => await context.Response.WriteAsync(await byName.GetStringAsync("http://web/")));
+        app.MapReverseProxy();
+        await app.StartAsync(Cancellation);
+        return app;
     }
 }

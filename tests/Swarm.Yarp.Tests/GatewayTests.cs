@@ -2,6 +2,7 @@
 using System.Net;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Swarm.Core;
 using Swarm.ServiceDiscovery;
 using Swarm.Yarp.Tests.Support;
 

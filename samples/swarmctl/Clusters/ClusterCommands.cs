@@ -78,6 +78,7 @@ internal static class ClusterCommands
             fields.AddLine("Control API for programs on workers: " + access);
         }
 
+        AcmeFlags.AddFields(fields, spec);
         if (cluster.DefaultAddressPool.Count > 0)
         {
             fields.AddLine("Network settings:");
@@ -150,10 +151,11 @@ internal static class ClusterCommands
             static t => Parse.Number(t, -1, long.MaxValue));
         Option<string?> workers = Flag.OneOf(
             "--worker-clients", "Allow programs on workers to use the control API", "none", WorkerClients.ReadOnly, WorkerClients.Full);
+        var acme = new AcmeFlags();
         return cli.CreateCommand(
             "update",
             "Update a cluster",
-            [name, autolock, expiry, heartbeat, driver, options, rotate, rotateKey, history, workers],
+            [name, autolock, expiry, heartbeat, driver, options, rotate, rotateKey, history, workers, .. acme.All],
             async run =>
             {
                 Cluster cluster = await run.Client.Clusters.ResolveAsync(run.Get(name), run.Cancellation);
@@ -197,6 +199,7 @@ internal static class ClusterCommands
                             SetWorkerClients(spec.Annotations ??= new Annotations(), access);
                         }
 
+                        acme.Apply(run.Result, spec);
                         Driver? log = SpecFlags.LogDriver(run.Get(driver), run.Get(options), spec.TaskDefaults?.LogDriver);
                         (spec.TaskDefaults ??= new()).LogDriver = log;
                     },

@@ -7,7 +7,7 @@ namespace Swarm.Core;
 public static class RuntimeNames
 {
     /// <summary>The type of the plugins with which nodes list their runtimes. The name of the plugin is the name of the runtime.</summary>
-    public const string PluginType = "Runtime";
+    internal const string PluginType = "Runtime";
 
     /// <summary>The runtime of container tasks. A container task is not a generic task, so it has no kind.</summary>
     public const string Docker = "docker";

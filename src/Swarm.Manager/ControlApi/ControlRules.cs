@@ -140,6 +140,23 @@ internal static class ControlRules
         "service needs ingress network, but no ingress network is present: create it (swarmctl network create ingress --ingress), "
             + "or publish the port in host mode");
 
+    public static readonly SpecRule GatewayAdministrator = new(
+        "gateway-administrator",
+        PermissionDenied,
+        "only an administrator can change {0}, not a program on a worker: do it on a manager, or with a client file");
+
+    public static readonly SpecRule GatewaySetting = new("gateway-setting", InvalidArgument, "{0}");
+
+    public static readonly SpecRule HostTaken = new(
+        "host-taken",
+        InvalidArgument,
+        "service {1} is already published at {0}: use another host name, or another path with the label " + GatewayLabels.Path);
+
+    public static readonly SpecRule SecretInternal = new(
+        "secret-internal",
+        InvalidArgument,
+        "secret {0} contains a private key that only managers and gateways receive: use another secret");
+
     public static readonly SpecRule NetworkFound = new("network-found", InvalidArgument, "network {0} not found");
 
     public static readonly SpecRule NetworkIngress = new(

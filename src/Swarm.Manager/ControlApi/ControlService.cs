@@ -75,6 +75,7 @@ internal sealed class ControlService : Control.ControlBase
             {
                 Node stored = ReadForUpdate<Node>(tx, request.NodeId, request.NodeVersion);
                 NodeCommands.CheckRole(tx, stored, request.Spec.DesiredRole, _options.CanChangeManagers, _managers.Members);
+                GatewayChecks.Check(tx, context, request.Spec, stored);
                 return Update(tx, stored.WithSpec(request.Spec));
             },
             (Node o) => new UpdateNodeResponse { Node = _managers.WithManagerStatus(o) });
@@ -116,6 +117,7 @@ internal sealed class ControlService : Control.ControlBase
             tx =>
             {
                 PortChecks.RequireUnreserved(tx, _managers.Members, request.Spec, stored: null);
+                GatewayChecks.Check(tx, context, request.Spec, stored: null);
                 return ServiceCommands.Create(tx, request.Spec);
             },
             static (Service o) => new CreateServiceResponse { Service = o });
@@ -141,6 +143,7 @@ internal sealed class ControlService : Control.ControlBase
                 Service stored = ReadForUpdate<Service>(tx, request.ServiceId, request.ServiceVersion);
                 Service updated = rollback ? ServiceCommands.RollBack(tx, stored) : ServiceCommands.Update(tx, stored, request.Spec);
                 PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
+                GatewayChecks.Check(tx, context, updated.Spec, stored);
                 return Update(tx, updated);
             },
             static (Service o) => new UpdateServiceResponse { Service = o });
@@ -207,6 +210,7 @@ internal sealed class ControlService : Control.ControlBase
                     throw new SwarmException(SwarmErrorCode.Aborted, "the cluster changed during this request. Try again");
                 }
 
+                GatewayChecks.Check(tx, context, request.Spec, stored);
                 Cluster changed = ClusterCommands.Change(stored, request.Spec, root, worker, manager, tx.Now.ToDateTimeOffset());
                 return Update(tx, changed.WithUnlockKeys(ClusterKeys.Change(stored, ClusterKeys.IsLocked(changed), rotation.ManagerUnlockKey, unlock)));
             },

@@ -37,6 +37,7 @@ internal sealed class RevisionService : Api.Ext.Revisions.RevisionsBase
                 if (ServiceCommands.RollBack(tx, stored, request.Revision) is { } updated)
                 {
                     PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
+                    GatewayChecks.Check(tx, context, updated.Spec, stored);
                     tx.Update(updated);
                 }
 

@@ -26,7 +26,7 @@ internal static class SecretAndConfigCommands
 
     public static void Remove(IStoreTransaction tx, Secret stored)
     {
-        RequireUnused(tx.ServicesBySecret(stored.Id), "secret", stored.Spec?.Annotations?.Name ?? "");
+        RequireUnused(tx.ServicesBySecret(stored.Id).Concat(GatewayChecks.FindUsers(tx, stored)), "secret", stored.Spec?.Annotations?.Name ?? "");
 
         // Without its secrets, a volume can no longer be attached to a node, and its data would be lost.
         Volume? volume = tx.All<Volume>().FirstOrDefault(v => v.Spec?.Secrets.Any(s => s.Secret == stored.Id) == true);

@@ -97,6 +97,7 @@ internal static class ServiceReferences
         IEnumerable<(string Id, string Name)> configs = (spec.Container?.Configs ?? []).Select(static c => (c.ConfigId, c.ConfigName))
             .Concat(References(spec, ResourceType.Config));
         Dictionary<string, Secret> foundSecrets = Find<Secret>(state, secrets, ControlRules.SecretFound);
+        GatewayChecks.RequireNoKeys(foundSecrets.Values);
         Dictionary<string, Config> foundConfigs = Find<Config>(state, configs, ControlRules.ConfigFound);
         SpecValidator.ValidateTemplates(service, foundSecrets, foundConfigs);
         Versions(service, ResourceType.Secret, foundSecrets.Values.Select(static s => s.Spec?.Annotations));

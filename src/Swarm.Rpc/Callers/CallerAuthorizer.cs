@@ -29,7 +29,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
         role = caller.Role;
         try
         {
-            return role == CallerRole.Manager || allowed == AllowedCallers.None || IsAllowed(GetEffectiveRole(role, allowed), allowed)
+            return role == CallerRole.Manager || allowed == AllowedCallers.None || IsAllowed(GetEffectiveRole(caller, allowed), allowed)
                 ? null
                 : Explain(role, allowed, method, problem);
         }
@@ -70,7 +70,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
             caller = Identify(first, own, out problem) with { ForwardedBy = caller.NodeId };
         }
 
-        CallerRole role = GetEffectiveRole(caller.Role, allowed);
+        CallerRole role = GetEffectiveRole(caller, allowed);
         return IsAllowed(role, allowed)
             ? caller with { Role = role }
             : throw new RpcException(Explain(caller.Role, allowed, method, problem));
@@ -86,7 +86,7 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
     public void CheckOpenCall(CallerIdentity client, PeerIdentity peer)
     {
         bool isWorker = CallerRoles.Parse(peer.Subject?.OrganizationalUnit ?? "") == CallerRole.Worker;
-        CallerRole role = isWorker ? rules.WorkerClientRole() : client.Role;
+        CallerRole role = isWorker ? rules.WorkerClientRole(client.NodeId) : client.Role;
         string problem = GetBlock(client.NodeId, isWorker ? CallerRole.Worker : client.Role);
         if (problem.Length == 0)
         {
@@ -140,12 +140,12 @@ internal sealed class CallerAuthorizer(CallerRules rules, NodeCredentialsSource 
     }
 
     // A program on a worker has the certificate of its node. It can be a client if the cluster allows it.
-    private CallerRole GetEffectiveRole(CallerRole role, AllowedCallers allowed) =>
-        role == CallerRole.Worker && !IsAllowed(role, allowed)
+    private CallerRole GetEffectiveRole(CallerIdentity caller, AllowedCallers allowed) =>
+        caller.Role == CallerRole.Worker && !IsAllowed(caller.Role, allowed)
             && allowed.HasFlag(AllowedCallers.Client) && !allowed.HasFlag(AllowedCallers.ExceptWorkers)
-            && rules.WorkerClientRole() is not CallerRole.None and var client
+            && rules.WorkerClientRole(caller.NodeId) is not CallerRole.None and var client
             ? client
-            : role;
+            : caller.Role;
 
     private static Status Explain(CallerRole role, AllowedCallers allowed, string method, string problem) => problem == Revoked
         ? Reject(Revoked)

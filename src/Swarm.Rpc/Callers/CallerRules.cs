@@ -22,10 +22,10 @@ public abstract class CallerRules
 
     /// <summary>
     /// Gets or sets a function that returns the role of a worker that calls a method for clients: <see cref="CallerRole.Client"/>,
-    /// <see cref="CallerRole.ReadOnlyClient"/>, or <see cref="CallerRole.None"/> to reject the call. If the function throws a
-    /// <c>SwarmException</c>, the worker receives this error. Default: None.
+    /// <see cref="CallerRole.ReadOnlyClient"/>, or <see cref="CallerRole.None"/> to reject the call. Its argument is the id of the worker.
+    /// If the function throws a <c>SwarmException</c>, the worker receives this error. Default: None.
     /// </summary>
-    public Func<CallerRole> WorkerClientRole { get; set; } = static () => CallerRole.None;
+    public Func<string, CallerRole> WorkerClientRole { get; set; } = static _ => CallerRole.None;
 
     /// <summary>
     /// Gets or sets a function that returns which callers may call a method. The default, <see cref="MethodRoles.Of"/>, supports only the

@@ -74,6 +74,13 @@ internal sealed class EndpointSelector(
 
         if (PortSelection.Select([.. ports.Where(static p => p.PublishedPort != 0)], query) is not { } published)
         {
+            // Most programs do not report their port. Without networks, a process listens on its node.
+            if (ports.Count == 0 && task.Networks.Count == 0 && task.Spec?.Generic?.Kind == RuntimeNames.Process
+                && PortSelection.GetNumber(query) is { } requested)
+            {
+                Add(task.Id, AdvertisedAddress.Get(node), requested, null);
+            }
+
             return;
         }
 

@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Primitives;
 using Swarm.Api.Objects;
+using Swarm.Core;
 using Swarm.ServiceDiscovery;
 using Swarm.Yarp.Publishing;
 using Yarp.ReverseProxy.Configuration;
@@ -48,6 +49,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
         (_endpoints, _time, _logger) = (endpoints, time, logger);
         _config = new GatewayConfig([], _outdated.Token);
     }
+
+    /// <summary>Occurs after YARP has received new addresses.</summary>
+    public event Action? Applied;
 
     /// <summary>Gets the routes of all published services.</summary>
     public RouteTable<GatewayRoute> Routes => _routes;
@@ -135,6 +139,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
             await ApplyAsync([.. _publications.Values.Select(static p => p.Cluster!)]);
             _routes = _nextRoutes;
             _mustApply = false;
+            Applied?.Invoke();
         }
     }
 

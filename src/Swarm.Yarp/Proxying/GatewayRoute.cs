@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Http;
+using Swarm.Core;
 using Swarm.Yarp.Publishing;
 using Yarp.ReverseProxy;
 using Yarp.ReverseProxy.Configuration;
@@ -58,7 +59,7 @@ internal sealed class GatewayRoute(PublishedService service)
 
             // YARP uses the last route in the metadata.
             var endpoint = new Endpoint(
-                template.RequestDelegate, new EndpointMetadataCollection(template.Metadata.Append(model)), config.RouteId);
+                template.RequestDelegate, new EndpointMetadataCollection(template.Metadata.Append(model).Append(service)), config.RouteId);
             _created = (template, endpoint);
             return endpoint;
         }

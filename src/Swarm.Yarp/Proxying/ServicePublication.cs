@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.Extensions.Primitives;
+using Swarm.Core;
 using Swarm.ServiceDiscovery;
 using Swarm.Yarp.Proxying;
 using Yarp.ReverseProxy.Configuration;

@@ -28,8 +28,8 @@ internal sealed class ConnectionFailurePolicy(IDestinationHealthUpdater health) 
         }
     }
 
-    // A slow response has no inner TimeoutException. Then the task may be healthy.
-    private static bool IsConnectionFailure(IForwarderErrorFeature failure) => failure.Error switch
+    /// <summary>Gets whether a request was not sent. A slow response has no inner TimeoutException. Then the task may be healthy.</summary>
+    public static bool IsConnectionFailure(IForwarderErrorFeature failure) => failure.Error switch
     {
         ForwarderError.Request => failure.Exception is HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError },
         ForwarderError.RequestTimedOut => failure.Exception is OperationCanceledException { InnerException: TimeoutException },

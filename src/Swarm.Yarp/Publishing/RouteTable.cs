@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Microsoft.AspNetCore.Http;
+using Swarm.Core;
 
 namespace Swarm.Yarp.Publishing;
 

@@ -35,6 +35,19 @@ public sealed class ClusterTablesTests
         Assert.Empty(Find("unknown"));
     }
 
+    [Fact]
+    public void Find_ProcessWithoutPorts_ListensOnItsNodeAtTheRequestedNumber()
+    {
+        var process = new TaskSpec { Generic = new GenericRuntimeSpec { Kind = RuntimeNames.Process } };
+        _tables.Put(Make.Service("s1", "web"));
+        _tables.Put(Make.Task("t1", "s1", "n1").WithSpec(process));
+        _tables.Put(Attach(Make.Task("t2", "s1", "n2"), "back", "10.0.2.5/24").WithSpec(process));
+        _tables.Put(Make.Task("t3", "s1", "n2").WithSpec(new TaskSpec { Container = new ContainerSpec() }));
+
+        Assert.Equal(["t1 192.0.2.1:8000"], Find("web", "8000"));
+        Assert.Empty(Find("web"));
+    }
+
     [Theory]
     [InlineData("192.0.2.1", "198.51.100.1", "198.51.100.1")]
     [InlineData("127.0.0.1", "127.78.2.1", "127.78.2.1")]

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using CsCheck;
 using Microsoft.AspNetCore.Http;
+using Swarm.Core;
 using Swarm.Yarp.Publishing;
 
 namespace Swarm.Yarp.Tests.Publishing;

@@ -14,14 +14,6 @@ internal sealed class ContainerFlags
 
     private readonly Option<bool?> _readOnly = new("--read-only") { Description = "Make the root file system of the containers read-only" };
 
-    private readonly EditFlags _host = new(
-        static (name, description) => Flag.Many(
-            name, description + ": NAME:ADDRESS", "host", static text => text.Split(',').Select(TaskText.ParseHost)),
-        "--host",
-        "additional lines of the hosts file",
-        HostOf,
-        "NAME:ADDRESS");
-
     private readonly EditFlags _dns = Values("--dns", "DNS servers", "address");
 
     private readonly EditFlags _dnsSearch = Values("--dns-search", "DNS search domains", "domain");
@@ -71,7 +63,7 @@ internal sealed class ContainerFlags
     /// <summary>Gets the flags that change single values. A new service does not need them.</summary>
     public IEnumerable<Option> Edits => [.. Lists.SelectMany(static l => l.Edits), RemoveMount];
 
-    private EditFlags[] Lists => [Label, _group, _host, _dns, _dnsSearch, _dnsOption, _sysctl];
+    private EditFlags[] Lists => [Label, _group, _dns, _dnsSearch, _dnsOption, _sysctl];
 
     /// <summary>Changes a container as the flags say.</summary>
     /// <param name="result">The parsed command line.</param>
@@ -89,7 +81,6 @@ internal sealed class ContainerFlags
 
         _sysctl.Apply(result, container.Sysctls);
         _group.Apply(result, container.Groups);
-        _host.Apply(result, container.Hosts);
         if (_dns.IsSet(result) || _dnsSearch.IsSet(result) || _dnsOption.IsSet(result))
         {
             ContainerSpec.Types.DNSConfig dns = container.DnsConfig ??= new();
@@ -131,11 +122,4 @@ internal sealed class ContainerFlags
 
     private static EditFlags Values(string name, string values, string valueName) =>
         new((flag, description) => Flag.List(flag, description, valueName), name, values, static value => value, valueName);
-
-    // The spec has the form of the hosts file: ADDRESS NAME. The flags have the form of docker: NAME:ADDRESS.
-    private static string HostOf(string line)
-    {
-        string[] words = line.Split(' ', 2);
-        return words.Length == 2 ? $"{words[1]}:{words[0]}" : line;
-    }
 }

@@ -72,6 +72,9 @@ internal sealed class ServiceFlags
 
     public PublishFlags Publish { get; } = new();
 
+    /// <summary>Gets the flags for host names.</summary>
+    public HostFlags Host { get; } = new();
+
     public Option<string?> RestartCondition { get; } = Flag.OneOf(
         "--restart-condition", "When to restart: any (default), on-failure or none", "any", "on-failure", "none");
 
@@ -159,14 +162,14 @@ internal sealed class ServiceFlags
     [
         Force, AddSecret, RemoveSecret, AddConfig, RemoveConfig, AddCapability, RemoveCapability, .. Common,
         .. Env.Edits, .. Label.Edits, .. Placement.Edits, .. Resources.Edits, .. Container.Edits, AddUlimit, RemoveUlimit,
-        .. Network.Edits, .. Publish.Edits,
+        .. Network.Edits, .. Publish.Edits, .. Host.Hosts.Edits,
     ];
 
     private IEnumerable<Symbol> Common =>
     [
         Name, Image, Command, Entrypoint, Args, Env.Replace, Dir, User, StopSignal, StopGracePeriod, Label.Replace, Replicas,
         StopDelay, RunningWhenListening, ClusterVolume, .. Versions.All,
-        .. Placement.All, .. Resources.All, LogDriver, LogOpt, .. Network.All, .. Publish.All,
+        .. Placement.All, .. Resources.All, LogDriver, LogOpt, .. Network.All, .. Publish.All, Host.Hosts.Replace,
         RestartCondition, RestartDelay, RestartMaxAttempts, RestartWindow, .. Start.All, .. Job.All, .. Update.All, .. Rollback.All,
         Hostname, Init, Tty, OpenStdin, Ulimit, Bind, Volume, Npipe, Tmpfs, Mount, .. Container.All, .. Registry.All,
     ];

@@ -80,6 +80,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
         new WorkMapper(flags, result, RemovedIds).Apply(spec);
         Task(spec.Task, builder);
         flags.Publish.Apply(result, spec);
+        flags.Host.Apply(result, spec);
         if (flags.Update.IsSet(result))
         {
             builder.ChangeUpdate(config => flags.Update.Apply(result, config));
@@ -103,7 +104,7 @@ internal sealed class ServiceSpecMapper(ServiceFlags flags, ParseResult result)
     private void Labels(Annotations annotations)
     {
         KeyValuePair<string, string>[] settings =
-            [.. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal))];
+            [.. annotations.Labels.Where(static l => l.Key.StartsWith(SettingPrefix, StringComparison.Ordinal) || HostFlags.IsSetting(l.Key))];
         flags.Label.Apply(result, annotations.Labels);
         foreach ((string key, string value) in result.IsSet(flags.Label.Replace) ? settings : [])
         {

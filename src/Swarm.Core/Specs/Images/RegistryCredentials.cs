@@ -34,7 +34,7 @@ public sealed record RegistryCredentials
     /// <exception cref="SwarmException">
     /// <see cref="TextRules.RegistryCredentials"/>: the text has another format. The message does not contain it.
     /// </exception>
-    public static RegistryCredentials Decode(string text)
+    internal static RegistryCredentials Decode(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
         try

@@ -62,5 +62,5 @@ internal sealed class ClientCheck(SwarmManager manager) : Interceptor
 
     private bool IsAllowed(ICallerIdentity caller, StoreView state) => ClientRecords.Exists(state, caller.NodeId)
         || (state.Get<Node>(caller.NodeId) is not null
-            && manager.GetWorkerClientRole() is var role && (role == CallerRole.Client || role == caller.Role));
+            && manager.GetWorkerClientRole(caller.NodeId) is var role && (role == CallerRole.Client || role == caller.Role));
 }

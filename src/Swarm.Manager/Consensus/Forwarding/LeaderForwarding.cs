@@ -30,6 +30,7 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     {
         Control.Descriptor, Logs.Descriptor, Dispatcher.Descriptor, CA.Descriptor,
         NodeCA.Descriptor, RaftMembership.Descriptor, ResourceAllocator.Descriptor, LogBroker.Descriptor,
+        Api.Ext.Gateways.Descriptor,
         Api.Ext.Departure.Descriptor, Api.Ext.Backup.Descriptor, Api.Ext.Clients.Descriptor, Api.Ext.Exec.Descriptor,
         Api.Ext.Images.Descriptor, Api.Ext.Leases.Descriptor, Api.Ext.Networks.Descriptor, Api.Ext.NodeRequests.Descriptor,
         Api.Ext.Rebalancing.Descriptor, Api.Ext.Revisions.Descriptor, Api.Ext.Usage.Descriptor, Api.Ext.Jobs.Descriptor,
@@ -95,7 +96,7 @@ internal sealed class LeaderForwarding : IAsyncDisposable
 
     /// <summary>
     /// Adds forwarding to the services that only the leader can execute: Control, Logs, Dispatcher, CA, NodeCA, RaftMembership,
-    /// ResourceAllocator, LogBroker, Departure, Backup, Clients, Exec, Images, Jobs, Leases, Networks, NodeRequests, Rebalancing, Revisions and
+    /// ResourceAllocator, LogBroker, Departure, Backup, Clients, Exec, Gateways, Images, Jobs, Leases, Networks, NodeRequests, Rebalancing, Revisions and
     /// Usage. Other services do not change, because each manager executes them itself, for example Health, Raft, Watch and Peer. Use the
     /// result for the remote API and for the control socket.
     /// </summary>

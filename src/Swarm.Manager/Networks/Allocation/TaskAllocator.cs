@@ -205,7 +205,9 @@ internal sealed class TaskAllocator : IController
 
         task.Status.State = TaskState.Pending;
         task.Status.Message = PendingMessage;
-        return WithHostPorts(task);
+        task = WithHostPorts(task);
+        task.Endpoint = GatewayPort.AddTo(task.Endpoint, task);
+        return task;
     }
 
     // Executors publish the allocated ports, not the requested ports. Host-mode ports are allocated as requested: the scheduler prevents

@@ -69,7 +69,7 @@ internal sealed class TaskPlanner(NetworkIndex networks, AddressPlanner addresse
         {
             State = TaskState.Pending, Message = TaskAllocator.PendingMessage, Timestamp = tx.Now,
         });
-        next.Endpoint = endpoint;
+        next.Endpoint = GatewayPort.AddTo(endpoint, task);
         tx.Update(attachments.Count > 0 ? next.WithNetworks(attachments) : next);
     });
 

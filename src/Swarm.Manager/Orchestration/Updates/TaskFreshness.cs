@@ -40,7 +40,7 @@ internal static class TaskFreshness
             return false;
         }
 
-        if (!(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint))
+        if (!(task.Endpoint?.Spec ?? NoEndpoint).Equals(service.Spec?.Endpoint ?? NoEndpoint) || GatewayPort.Of(task) != GatewayPort.Of(service.Spec))
         {
             return true;
         }

@@ -99,7 +99,7 @@ public sealed class MethodRoleTests : IAsyncLifetime
     [InlineData(CallerRole.ReadOnlyClient, AllowedCallers.ReadOnlyClient)]
     public async Task Worker_AllowedByTheCluster_IsAlsoAClient(CallerRole role, AllowedCallers client)
     {
-        await using RpcServer server = await _cluster.ServeAsync(o => o.WorkerClientRole = () => role);
+        await using RpcServer server = await _cluster.ServeAsync(o => o.WorkerClientRole = _ => role);
         await using IRpcConnection connection = TestCluster.Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
         foreach ((string method, AllowedCallers allowed) in MethodRoles.All.OrderBy(m => m.Key, StringComparer.Ordinal))
         {
@@ -120,7 +120,7 @@ public sealed class MethodRoleTests : IAsyncLifetime
     public async Task Worker_RoleIsNotKnownYet_ReceivesTheReason()
     {
         await using RpcServer server = await _cluster.ServeAsync(
-            static o => o.WorkerClientRole = static () => throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is starting"));
+            static o => o.WorkerClientRole = static _ => throw new SwarmException(SwarmErrorCode.Unavailable, "the manager is starting"));
         await using IRpcConnection connection = TestCluster.Connect(server, With(_cluster.Issue("worker1", NodeRole.Worker)));
 
         var e = await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Control/ListNodes"));

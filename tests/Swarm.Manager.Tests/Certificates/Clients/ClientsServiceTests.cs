@@ -206,7 +206,7 @@ public sealed class ClientsServiceTests
     {
         var starting = new ManagerWorld(start: false);
 
-        SwarmException e = Assert.Throws<SwarmException>(() => starting.Manager.GetWorkerClientRole());
+        SwarmException e = Assert.Throws<SwarmException>(() => starting.Manager.GetWorkerClientRole("worker"));
 
         Assert.Equal(SwarmErrorCode.Unavailable, e.Code);
     }

@@ -46,7 +46,7 @@ internal sealed class ClientsWorld
             Manager.Manager.RemoteServices,
             new NodeCredentialsSource(Manager.Bootstrap.Node),
             Manager.Mailbox,
-            new InMemoryListenOptions { WorkerClientRole = static () => CallerRole.Client });
+            new InMemoryListenOptions { WorkerClientRole = static _ => CallerRole.Client });
         return Address;
     }
 

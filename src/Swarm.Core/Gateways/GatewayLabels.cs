@@ -1,14 +1,16 @@
 // SPDX-License-Identifier: Apache-2.0
-namespace Swarm.Yarp;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core;
 
 /// <summary>
 /// The labels of a service that publish it through a gateway. A service needs <see cref="Host"/> or <see cref="Path"/>. All other labels
-/// are optional. A change takes effect immediately, without new tasks. Thread-safe.
+/// are optional. A change takes effect immediately. It replaces containers only if their nodes must open another port for the gateways.
 /// </summary>
 public static class GatewayLabels
 {
     /// <summary>The first part of all labels. Other labels with this prefix are errors, so the gateway finds misspelled names.</summary>
-    public const string Prefix = "swarm.gateway.";
+    internal const string Prefix = "swarm.gateway.";
 
     /// <summary>
     /// The host names, separated by commas, for example <c>shop.example,*.shop.example</c>. Default: all host names. An exact name has
@@ -21,7 +23,7 @@ public static class GatewayLabels
     /// </summary>
     public const string Path = Prefix + "path";
 
-    /// <summary>The name or number of the port. Default: the first port of the service.</summary>
+    /// <summary>The name or number of the port. Default: the first port of the service, or port 80 of a container without ports.</summary>
     public const string Port = Prefix + "port";
 
     /// <summary>
@@ -40,4 +42,25 @@ public static class GatewayLabels
     /// <c>false</c>.
     /// </summary>
     public const string Sticky = Prefix + "sticky";
+
+    /// <summary>
+    /// The name of a secret with a certificate and its private key in PEM, or <c>none</c> for HTTP without TLS. Default: the cluster requests
+    /// a certificate for each host name.
+    /// </summary>
+    public const string Certificate = Prefix + "certificate";
+
+    /// <summary>
+    /// If a container does not publish its <see cref="Port"/>, its node opens a free port that leads there. The value <c>false</c> prevents
+    /// this, for gateways that share a network with the containers. Default: <c>true</c>.
+    /// </summary>
+    internal const string OpenPort = Prefix + "open-port";
+
+    /// <summary>The value of <see cref="Certificate"/> that switches HTTPS off.</summary>
+    internal const string NoCertificate = "none";
+
+    /// <summary>The label of a worker that may run a gateway. Only operators set the labels in the spec of a node.</summary>
+    internal const string NodeLabel = "swarm.gateway";
+
+    /// <summary>Gets whether an operator has allowed a gateway on a node.</summary>
+    internal static bool IsAllowedOn(Node? node) => LabelValues.Find(node?.Spec?.Annotations, NodeLabel) == "true";
 }

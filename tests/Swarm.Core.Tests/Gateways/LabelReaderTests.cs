@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Objects;
-using Swarm.Yarp.Publishing;
 
-namespace Swarm.Yarp.Tests.Publishing;
+namespace Swarm.Core.Tests.Gateways;
 
 public sealed class LabelReaderTests
 {

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
 using Google.Protobuf.Collections;
+using Swarm.Api;
 using Swarm.Api.Objects;
 
-namespace Swarm.Yarp.Publishing;
+namespace Swarm.Core;
 
 /// <summary>Reads the <see cref="GatewayLabels"/> of services.</summary>
 internal static class LabelReader
@@ -20,8 +21,7 @@ internal static class LabelReader
     public static bool TryRead(Service service, [NotNullWhen(true)] out PublishedService? published, out string? problem)
     {
         (published, problem) = (null, null);
-        if (service.Spec?.Annotations is not { } annotations
-            || !annotations.Labels.Keys.Any(static k => k.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal)))
+        if (service.Spec?.Annotations is not { } annotations || !GetLabels(annotations).Any())
         {
             return false;
         }
@@ -38,11 +38,25 @@ internal static class LabelReader
                 Get(labels, GatewayLabels.Port),
                 Get(labels, GatewayLabels.Protocol),
                 IsTrue(labels, GatewayLabels.StripPath),
-                IsTrue(labels, GatewayLabels.Sticky));
+                IsTrue(labels, GatewayLabels.Sticky),
+                Get(labels, GatewayLabels.Certificate));
         }
 
         return published is not null;
     }
+
+    /// <summary>Gets the labels for gateways, valid or not.</summary>
+    public static IEnumerable<KeyValuePair<string, string>> GetLabels(Annotations? annotations) =>
+        annotations?.Labels.Where(static l => l.Key.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal)) ?? [];
+
+    /// <summary>Reads the services that have valid labels for gateways.</summary>
+    /// <returns>The services, the oldest first.</returns>
+    public static IEnumerable<PublishedService> ReadAll(IEnumerable<Service> services) => services
+        .Where(static s => GetLabels(s.Spec?.Annotations).Any())
+        .OrderBy(static s => s.Meta?.CreatedAt.ToTime())
+        .ThenBy(static s => s.Id, StringComparer.Ordinal)
+        .Select(static s => TryRead(s, out PublishedService? published, out _) ? published : null)
+        .OfType<PublishedService>();
 
     private static string? FindProblem(MapField<string, string> labels)
     {
@@ -55,7 +69,8 @@ internal static class LabelReader
                 GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
                 GatewayLabels.Port => value.Length > 0 ? null : "use the name or number of a port",
                 GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
-                GatewayLabels.StripPath or GatewayLabels.Sticky => bool.TryParse(value, out _) ? null : "use true or false",
+                GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _) ? null : "use true or false",
+                GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
                 _ => $"there is no such label. All labels are: {string.Join(", ", All)}",
             };
             if (rule is not null)
@@ -71,6 +86,7 @@ internal static class LabelReader
     private static string[] All =>
     [
         GatewayLabels.Host, GatewayLabels.Path, GatewayLabels.Port, GatewayLabels.Protocol, GatewayLabels.StripPath, GatewayLabels.Sticky,
+        GatewayLabels.Certificate, GatewayLabels.OpenPort,
     ];
 
     private static string? Get(MapField<string, string> labels, string name) => labels.TryGetValue(name, out string? value) ? value : null;
@@ -96,6 +112,7 @@ internal static class LabelReader
 /// <param name="Protocol">The protocol of the tasks. Null for the default.</param>
 /// <param name="StripsPath">Whether tasks receive the path without <see cref="Path"/>.</param>
 /// <param name="IsSticky">Whether a cookie selects the task.</param>
+/// <param name="Certificate">The value of <see cref="GatewayLabels.Certificate"/>. Null for the default.</param>
 internal sealed record PublishedService(
     string Id,
     string Name,
@@ -104,4 +121,9 @@ internal sealed record PublishedService(
     string? Port = null,
     string? Protocol = null,
     bool StripsPath = false,
-    bool IsSticky = false);
+    bool IsSticky = false,
+    string? Certificate = null)
+{
+    /// <summary>Gets each host name once. Empty for all host names.</summary>
+    public IEnumerable<string> GetHosts() => Hosts.Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct(StringComparer.Ordinal);
+}

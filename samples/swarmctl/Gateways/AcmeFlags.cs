@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Swarm.Api;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The flags of <c>cluster update</c> for the authority that issues the certificates of host names.</summary>
+internal sealed class AcmeFlags
+{
+    private const string UrlLabel = "swarm.acme.url";
+    private const string ContactLabel = "swarm.acme.contact";
+    private const string RootLabel = "swarm.acme.root";
+
+    private readonly Option<string?> _url = Flag.Text("--acme-url", "Directory of the authority for host names (default: Let's Encrypt)", "url");
+    private readonly Option<string?> _contact = Flag.Text("--acme-contact", "E-mail address that the authority for host names gets", "address");
+    private readonly Option<string?> _root = Flag.Text("--acme-root", "File with the root certificate for connections to this authority", "path");
+
+    /// <summary>Gets all flags.</summary>
+    public IEnumerable<Option> All => [_url, _contact, _root];
+
+    /// <summary>Adds the settings that differ from the defaults to the output of <c>inspect</c>.</summary>
+    /// <param name="fields">The output.</param>
+    /// <param name="spec">The spec of the cluster.</param>
+    public static void AddFields(FieldList fields, ClusterSpec spec)
+    {
+        foreach ((string label, string heading) in new[] { (UrlLabel, "Authority for host names"), (ContactLabel, "Contact for host names") })
+        {
+            if (spec.Annotations?.Labels.GetValueOrDefault(label) is { } value)
+            {
+                fields.AddLine($"{heading}: {value}");
+            }
+        }
+    }
+
+    /// <summary>Changes a cluster as the flags say. An empty value restores the default.</summary>
+    /// <param name="result">The parsed command line.</param>
+    /// <param name="spec">The spec of the cluster.</param>
+    public void Apply(ParseResult result, ClusterSpec spec)
+    {
+        Set(UrlLabel, result.GetValue(_url));
+        Set(ContactLabel, result.GetValue(_contact));
+        Set(RootLabel, result.GetValue(_root) is { Length: > 0 } path ? File.ReadAllText(path) : result.GetValue(_root));
+
+        void Set(string label, string? value)
+        {
+            if (value is { Length: > 0 })
+            {
+                (spec.Annotations ??= new Annotations()).Labels[label] = value;
+            }
+            else if (value is not null)
+            {
+                spec.Annotations?.Labels.Remove(label);
+            }
+        }
+    }
+}

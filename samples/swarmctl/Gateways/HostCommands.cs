@@ -1,0 +1,61 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc;
+using Source = Swarm.Api.Ext.HostStatus.Types.Source;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>The commands <c>swarmctl host …</c>.</summary>
+internal static class HostCommands
+{
+    private const string Kind = "swarm.ext.v1.host";
+
+    /// <summary>Creates the commands.</summary>
+    /// <param name="cli">The environment of the run.</param>
+    /// <returns>The group of commands.</returns>
+    public static Command Build(Cli cli) => Cli.CreateGroup("host", "Show the host names that gateways serve", List(cli));
+
+    private static Command List(Cli cli)
+    {
+        var flags = new ListFlags();
+        return cli.CreateCommand("ls", "List host names with their certificates and problems", flags.Symbols, async run =>
+        {
+            HostStatus[] hosts = Names.Sort(await ReadAsync(run), static h => h.Host);
+            run.PrintList(flags, hosts, static h => h.Host, () => TextTable.Of(
+                    hosts,
+                    ("Host", static h => h.Host),
+                    ("Services", static h => string.Join(",", h.Services)),
+                    ("Certificate", h => Describe(h, run.Now)),
+                    ("Expires", static h => Format(h.ExpiresAt)),
+                    ("Next Request", static h => Format(h.NextAttemptAt)))
+                .AddColumn("Problem", hosts.Select(static h => h.Problem), isShown: hosts.Any(static h => h.Problem.Length > 0)));
+        });
+    }
+
+    private static async Task<IEnumerable<HostStatus>> ReadAsync(Invocation run)
+    {
+        try
+        {
+            ListResourcesResponse response = await new Control.ControlClient(run.Client.Invoker).ListResourcesAsync(
+                new ListResourcesRequest { Filters = new() { Kind = Kind } }, cancellationToken: run.Cancellation);
+            return response.Resources.Where(static r => r.Payload?.Is(HostStatus.Descriptor) == true).Select(static r => r.Payload.Unpack<HostStatus>());
+        }
+        catch (RpcException e)
+        {
+            throw RpcErrors.ToSwarmException(e);
+        }
+    }
+
+    private static string Describe(HostStatus host, DateTimeOffset now) => host.Source == Source.None ? "none"
+        : host.ExpiresAt.ToTime() is not { } end ? (host.Problem.Length > 0 ? "missing" : "requested")
+        : end <= now ? "expired"
+        : host.Source == Source.Own ? "own" : "issued";
+
+    private static string Format(Timestamp? time) => time.ToTime()?.ToString("yyyy-MM-dd'T'HH:mm:ss'Z'", CultureInfo.InvariantCulture) ?? "";
+}

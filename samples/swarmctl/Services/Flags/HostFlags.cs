@@ -1,0 +1,77 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.CommandLine;
+using Google.Protobuf.Collections;
+using Swarm.Api;
+using Swarm.Core;
+using Swarm.Specs;
+
+namespace Swarm.Samples.Swarmctl;
+
+/// <summary>
+/// The flags <c>--host</c>, <c>--host-add</c> and <c>--host-rm</c>. A name alone publishes the service through the gateways. NAME:ADDRESS is a
+/// line of the hosts file, as in docker.
+/// </summary>
+internal sealed class HostFlags
+{
+    /// <summary>Gets the flags.</summary>
+    public EditFlags Hosts { get; } = new(
+        static (name, description) => Flag.Many(name, description, "host", static text => text.Split(',').Select(Parse)),
+        "--host",
+        "host names at the gateways (shop.example.com), or additional lines of the hosts file (NAME:ADDRESS)",
+        KeyOf,
+        "host");
+
+    /// <summary>Gets whether a label of a service is a setting for gateways.</summary>
+    /// <param name="label">The name of the label.</param>
+    /// <returns>True for the names in <see cref="GatewayLabels"/>.</returns>
+    public static bool IsSetting(string label) => label.StartsWith("swarm.gateway.", StringComparison.Ordinal);
+
+    /// <summary>Changes a service as the flags say.</summary>
+    /// <param name="result">The parsed command line.</param>
+    /// <param name="spec">The spec of the service.</param>
+    public void Apply(ParseResult result, ServiceSpec spec)
+    {
+        if (!Hosts.IsSet(result))
+        {
+            return;
+        }
+
+        MapField<string, string> labels = spec.Annotations.Labels;
+        string[] names = labels.GetValueOrDefault(GatewayLabels.Host, "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        string[] before = [.. names, .. spec.Task.Container?.Hosts ?? []];
+        RepeatedField<string> hosts = [.. before];
+        Hosts.Apply(result, hosts);
+
+        // A user who replaces the values of one kind does not mean the other kind.
+        if (result.GetValue(Hosts.Replace) is [var first, ..] given && given.All(h => IsLine(h) == IsLine(first)))
+        {
+            string[] removed = result.GetValue(Hosts.Remove) ?? [];
+            hosts.AddRange([.. before.Where(h => IsLine(h) != IsLine(first) && !hosts.Contains(h) && !removed.Contains(KeyOf(h)))]);
+        }
+
+        Cli.Require(
+            spec.Task.Container is not null || !hosts.Any(IsLine), "--host NAME:ADDRESS works only for containers, but this service does not run containers");
+        if (spec.Task.Container is { } container)
+        {
+            SpecFlags.Replace(container.Hosts, hosts.Where(IsLine));
+        }
+
+        if (hosts.All(IsLine))
+        {
+            labels.Remove(GatewayLabels.Host);
+        }
+        else
+        {
+            labels[GatewayLabels.Host] = string.Join(',', hosts.Where(static h => !IsLine(h)));
+        }
+    }
+
+    private static string Parse(string text) => text.Contains(':', StringComparison.Ordinal) ? TaskText.ParseHost(text)
+        : text.Contains('.', StringComparison.Ordinal) && !IsLine(text) ? text
+        : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a host name such as shop.example.com, or NAME:ADDRESS such as database:10.0.0.5");
+
+    // The spec has the form of the hosts file: ADDRESS NAME. The flags have the form of docker: NAME:ADDRESS.
+    private static bool IsLine(string host) => host.Any(char.IsWhiteSpace);
+
+    private static string KeyOf(string host) => host.Split(' ', 2) is [var address, var name] ? $"{name}:{address}" : host;
+}

@@ -1,0 +1,43 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Core;
+
+/// <summary>
+/// Defines the port through which gateways reach a container that does not publish its port. It is a port in host mode that only the tasks
+/// have. So the spec of the service stays as the user wrote it. Thread-safe.
+/// </summary>
+internal static class GatewayPort
+{
+    /// <summary>Gets the port in the container that the tasks of a spec need. 0 if they need none.</summary>
+    public static uint Of(ServiceSpec? spec) => Find(spec?.Annotations, spec?.Task, spec?.Endpoint);
+
+    /// <summary>Gets the port in the container that the spec of a task needs. 0 if it needs none.</summary>
+    public static uint Of(ClusterTask task) => Find(task.ServiceAnnotations, task.Spec, task.Endpoint?.Spec);
+
+    /// <summary>Adds the port to the ports of a new task, if it needs one. Its node selects the published number.</summary>
+    /// <returns>The endpoint, or a copy with the port.</returns>
+    public static Endpoint? AddTo(Endpoint? endpoint, ClusterTask task) => Of(task) is > 0 and var port
+        ? (endpoint ?? new Endpoint()).WithPorts(
+            [.. endpoint?.Ports ?? [], new PortConfig { Name = "gateway", TargetPort = port, PublishMode = PortConfig.Types.PublishMode.Host }])
+        : endpoint;
+
+    private static uint Find(Annotations? service, TaskSpec? task, EndpointSpec? endpoint)
+    {
+        if (task?.Container is null || (LabelValues.Find(service, GatewayLabels.Host) ?? LabelValues.Find(service, GatewayLabels.Path)) is null
+            || (bool.TryParse(LabelValues.Find(service, GatewayLabels.OpenPort), out bool isOpen) && !isOpen))
+        {
+            return 0;
+        }
+
+        IEnumerable<PortConfig> ports = (endpoint?.Ports ?? []).Where(static p => p.Protocol == PortConfig.Types.Protocol.Tcp);
+        if (LabelValues.Find(service, GatewayLabels.Port) is not { } label)
+        {
+            return ports.Any() ? 0 : LabelValues.Find(service, GatewayLabels.Protocol) == Uri.UriSchemeHttps ? 443u : 80u;
+        }
+
+        uint number = (uint)(LabelValues.ParseNumber(label, ushort.MaxValue) ?? 0);
+        return ports.Any(p => p.TargetPort == number || p.PublishedPort == number) ? 0 : number;
+    }
+}

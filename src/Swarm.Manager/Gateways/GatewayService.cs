@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
+using Grpc.Core;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service that sends certificates with their private keys to gateways. Only the leader executes it. Thread-safe.</summary>
+internal sealed class GatewayService(StoreWriter writer) : Api.Ext.Gateways.GatewaysBase
+{
+    private const int MaxMessageBytes = 1024 * 1024;
+
+    private int _connected;
+
+    /// <summary>Gets whether a gateway can respond to the challenges of the authority.</summary>
+    public bool IsAnyConnected => Volatile.Read(ref _connected) > 0;
+
+    /// <summary>Gets or sets what is called, on any thread, after a gateway has connected or disconnected.</summary>
+    public Action? Changed { get; set; }
+
+    public override async Task Follow(FollowHostsRequest request, IServerStreamWriter<HostChanges> responseStream, ServerCallContext context)
+    {
+        ICallerIdentity caller = context.GetCaller();
+        RequireGateway(writer.Committed, caller);
+        using FeedReader feed = writer.Feed.Subscribe(ChangeFeed.DefaultCapacity, [ObjectKind.Resource, ObjectKind.Secret, ObjectKind.Node]);
+        Dictionary<string, GatewayHost> sent = new(StringComparer.Ordinal);
+        string? thumbprint = null;
+        Count(1);
+        try
+        {
+            while (await feed.WaitAsync(context.CancellationToken))
+            {
+                StoreView? state = null;
+                bool hasChanged = false;
+                while (feed.TryRead(out FeedItem? item))
+                {
+                    state = item.View;
+                    hasChanged |= item.IsReset || item.Changes.Any(static c => c.Subject is Secret or Resource { Kind: HostRecords.Kind });
+                }
+
+                RequireGateway(state ?? writer.Committed, caller);
+                if (hasChanged)
+                {
+                    await SendAsync(state!);
+                }
+            }
+        }
+        finally
+        {
+            Count(-1);
+        }
+
+        async Task SendAsync(StoreView state)
+        {
+            Secret? account = state.GetByName<Secret>(HostSecrets.Account);
+            string current = account is null ? "" : AcmeClient.GetThumbprint(account.Spec.Data.ToStringUtf8());
+            Dictionary<string, GatewayHost> hosts = state.ResourcesByKind(HostRecords.Kind).Select(HostRecords.Read).OfType<HostStatus>()
+                .Select(s => new GatewayHost { Host = s.Host, Source = s.Source, Pem = state.Get<Secret>(s.SecretId)?.Spec?.Data ?? ByteString.Empty })
+                .ToDictionary(static h => h.Host, StringComparer.Ordinal);
+            var message = new HostChanges { Removed = { sent.Keys.Where(h => !hosts.ContainsKey(h)) } };
+            int bytes = 0;
+            foreach (GatewayHost host in hosts.Values.Where(h => !h.Equals(sent.GetValueOrDefault(h.Host))))
+            {
+                if (bytes > MaxMessageBytes)
+                {
+                    await responseStream.WriteAsync(message, CancellationToken.None);
+                    (message, bytes) = (new HostChanges(), 0);
+                }
+
+                message.Changed.Add(host);
+                bytes += host.CalculateSize();
+            }
+
+            if (message.Changed.Count + message.Removed.Count > 0 || current != thumbprint)
+            {
+                (message.IsComplete, message.AccountThumbprint) = (true, current);
+                await responseStream.WriteAsync(message, CancellationToken.None);
+            }
+
+            (sent, thumbprint) = (hosts, current);
+        }
+    }
+
+    // A demoted manager keeps its certificate for some time, so the stored node decides, too.
+    private static void RequireGateway(StoreView state, ICallerIdentity caller)
+    {
+        Node? node = state.Get<Node>(caller.NodeId);
+        if (!GatewayLabels.IsAllowedOn(node) && !(caller.Role == CallerRole.Manager && node?.Spec?.DesiredRole == NodeRole.Manager))
+        {
+            throw new SwarmException(
+                SwarmErrorCode.PermissionDenied,
+                "this worker may not run a gateway, because gateways receive private keys. To allow it, run on a manager: "
+                    + $"swarmctl node update {caller.NodeId} --label-add {GatewayLabels.NodeLabel}=true");
+        }
+    }
+
+    private void Count(int change)
+    {
+        Interlocked.Add(ref _connected, change);
+        Changed?.Invoke();
+    }
+}

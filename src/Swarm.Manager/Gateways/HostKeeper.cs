@@ -1,0 +1,222 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
+using Google.Protobuf.WellKnownTypes;
+using Microsoft.Extensions.Logging;
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Orchestration;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Stores the plan of <see cref="HostPlanner"/>, and requests the certificates that are due, one at a time. It exists for one leadership
+/// term, and runs in its mailbox.
+/// </summary>
+internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Mailbox mailbox, ILogger logger) : IReactor, IAsyncDisposable
+{
+    // Timers do not notice a change of the clock.
+    private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
+
+    private readonly HostPlanner _planner = new();
+    private readonly CancellationTokenSource _stop = new();
+    private Task _work = Task.CompletedTask;
+    private Task _ordering = Task.CompletedTask;
+    private (string Host, string Authority, AcmeResult Result)? _outcome;
+    private ITimer? _timer;
+    private bool _mustReconcile;
+    private bool _hasHosts;
+
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Service, ObjectKind.Secret, ObjectKind.Cluster];
+
+    public Task OnStateAsync(ReactorContext context, CancellationToken cancellationToken)
+    {
+        gateways.Changed = () => mailbox.Post(Request);
+        Request();
+        return Task.CompletedTask;
+    }
+
+    public Task OnChangesAsync(IReadOnlyList<StoreChange> changes, ReactorContext context, CancellationToken cancellationToken)
+    {
+        static IEnumerable<KeyValuePair<string, string>> Labels(IStoreObject? o) => LabelReader.GetLabels((o as Service)?.Spec?.Annotations);
+
+        if (changes.Any(c => c.Subject is Service ? !Labels(c.Old).SequenceEqual(Labels(c.New)) : _hasHosts))
+        {
+            Request();
+        }
+
+        return Task.CompletedTask;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        gateways.Changed = null;
+        _stop.Cancel();
+        await _work;
+        await _ordering;
+        _timer?.Dispose();
+        _stop.Dispose();
+    }
+
+    private static void Put(IStoreTransaction tx, HostStatus status)
+    {
+        string name = HostRecords.GetName(status.Host);
+        if (tx.GetByName<Resource>(name) is { } stored)
+        {
+            if (stored.Kind == HostRecords.Kind)
+            {
+                tx.Update(stored.WithPayload(Any.Pack(status)));
+                return;
+            }
+
+            // A user has created a resource with our name. It must not prevent the renewal.
+            tx.Remove<Resource>(stored.Id);
+        }
+
+        ManagedKinds.EnsureExists(tx, HostRecords.Kind, "The state of each host name. The managers write these resources.");
+        tx.Create(new Resource { Id = tx.Ids.NewId(), Annotations = new Annotations { Name = name }, Kind = HostRecords.Kind, Payload = Any.Pack(status) });
+    }
+
+    private static HostStatus? Find(IStoreReader state, string host) => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)));
+
+    private void Request()
+    {
+        _mustReconcile = true;
+        _work = _work.IsCompleted ? WorkAsync() : _work;
+    }
+
+    private async Task WorkAsync()
+    {
+        while (_mustReconcile && !_stop.IsCancellationRequested)
+        {
+            _mustReconcile = false;
+            TimeSpan? wait = ReactorRunner.RetryDelay;
+            try
+            {
+                await StoreOutcomeAsync();
+                wait = await ReconcileAsync();
+            }
+            catch (Exception e) when (e is not (OperationCanceledException or SwarmException { Code: SwarmErrorCode.NotLeader }))
+            {
+                ManagerLog.WriteFailed(logger, "hosts", e);
+            }
+            catch (Exception)
+            {
+                // The leadership term ends.
+            }
+
+            _timer?.Dispose();
+            _timer = wait is { } time ? mailbox.Time.CreateTimer(_ => mailbox.Post(Request), null, time, Timeout.InfiniteTimeSpan) : null;
+        }
+    }
+
+    // Returns the time until the next run. Null if only a change can give new work.
+    private async Task<TimeSpan?> ReconcileAsync()
+    {
+        (StoreView state, DateTimeOffset now) = (writer.Committed, mailbox.Time.GetUtcNow());
+        List<HostStatus> plan = _planner.Plan(state, now, gateways.IsAnyConnected);
+        _hasHosts = plan.Count > 0 || state.ByNamePrefix<Secret>(HostSecrets.Prefix).Any();
+        foreach (HostStatus status in plan.Where(s => !s.Equals(Find(state, s.Host))))
+        {
+            await WriteAsync(tx => Put(tx, status));
+        }
+
+        HashSet<string> names = [.. plan.Select(static s => HostRecords.GetName(s.Host))];
+        foreach (Resource old in state.ResourcesByKind(HostRecords.Kind).Where(r => !names.Contains(r.Annotations.Name)))
+        {
+            await WriteAsync(tx => tx.Remove<Resource>(old.Id));
+        }
+
+        foreach (Secret old in _planner.FindUnused(state, plan, now))
+        {
+            await WriteAsync(tx => tx.Remove<Secret>(old.Id));
+        }
+
+        HostStatus? next = plan.Where(static s => s.NextAttemptAt is not null).MinBy(static s => s.NextAttemptAt.ToTime());
+        TimeSpan wait = (next?.NextAttemptAt.ToTime() - now) ?? MaxWait;
+        if (wait <= TimeSpan.Zero && _ordering.IsCompleted && _outcome is null)
+        {
+            var settings = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec);
+            if (state.GetByName<Secret>(HostSecrets.Account)?.Spec.Data.ToStringUtf8() is not { } key)
+            {
+                key = AcmeClient.CreateAccountKey();
+                await WriteAsync(tx => HostSecrets.Put(tx, HostSecrets.Account, key, settings.Url));
+            }
+
+            _ordering = OrderAsync(settings, key, next!.Host);
+        }
+
+        // Timers round down to milliseconds.
+        return !_hasHosts ? null : wait > TimeSpan.Zero && wait < MaxWait ? wait + TimeSpan.FromMilliseconds(1) : MaxWait;
+    }
+
+    private async Task OrderAsync(AcmeSettings settings, string accountKey, string host)
+    {
+        try
+        {
+            _outcome = (host, settings.Url, await AcmeClient.OrderAsync(settings, accountKey, host, mailbox.Time, _stop.Token));
+            mailbox.Post(Request);
+        }
+        catch (OperationCanceledException)
+        {
+            // The next leader sends a new request.
+        }
+    }
+
+    // The outcome stays until it is stored, because each certificate counts for the limits of the authority.
+    private async Task StoreOutcomeAsync()
+    {
+        if (_outcome is not { } outcome)
+        {
+            return;
+        }
+
+        (string host, string authority, AcmeResult result) = outcome;
+        DateTimeOffset now = mailbox.Time.GetUtcNow();
+        HostValidity? validity = HostSecrets.ReadPem(result.Pem, host);
+        string error = result.Error.Length > 0 ? result.Error
+            : validity is not { } valid ? "the authority has sent a certificate that does not belong to the request"
+            : valid.RenewAt <= now || valid.Start - AcmeClient.MaxClockSkew >= now
+                ? $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. Check the clocks of the managers"
+            : "";
+        HostStatus? status = Find(writer.Committed, host);
+        FailedOrder? failure = error.Length == 0 ? null : HostPlanner.Fail(status?.Failure, authority, result with { Error = error }, now);
+        status?.Failure = failure;
+        await WriteAsync(tx =>
+        {
+            if (validity is not null)
+            {
+                HostSecrets.Put(tx, HostSecrets.Prefix + host, result.Pem, authority);
+            }
+
+            if (status is not null)
+            {
+                Put(tx, status);
+            }
+        });
+        _outcome = null;
+        if (failure is null)
+        {
+            HostLog.CertificateIssued(logger, host, validity!.Value.End.ToString("u", CultureInfo.InvariantCulture));
+        }
+        else
+        {
+            HostLog.CertificateNotIssued(logger, host, error, failure.RetryAt.ToDateTimeOffset().ToString("u", CultureInfo.InvariantCulture));
+        }
+    }
+
+    private Task WriteAsync(Action<IStoreTransaction> write) => writer.SubmitAsync("hosts", write, _stop.Token);
+}
+
+/// <summary>Log messages about host names. Event ids and names are part of the public contract: do not change existing events.</summary>
+internal static partial class HostLog
+{
+    [LoggerMessage(EventId = 295, Level = LogLevel.Information, Message = "{Host} has a new certificate. It is valid until {End}")]
+    public static partial void CertificateIssued(ILogger logger, string host, string end);
+
+    [LoggerMessage(EventId = 296, Level = LogLevel.Warning, Message = "{Host} has no new certificate: {Reason}. The next attempt is at {Next}")]
+    public static partial void CertificateNotIssued(ILogger logger, string host, string reason, string next);
+}

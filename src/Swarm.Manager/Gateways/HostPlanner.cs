@@ -1,0 +1,155 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api.Ext;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Store;
+using Source = Swarm.Api.Ext.HostStatus.Types.Source;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Decides which certificate each host name has, and when the leader requests the next one. A deterministic state machine, not thread-safe.
+/// Its own state is only a cache, so the next leader continues from the store.
+/// </summary>
+internal sealed class HostPlanner
+{
+    /// <summary>The problem of a host name that needs a certificate while no gateway is connected.</summary>
+    public const string NoGateway = "no gateway is connected to the leader: start swarmd with --gateway on a node, or call AddSwarmGateway()";
+
+    private const int MaxHourlyAttempts = 50;
+
+    // Let's Encrypt allows five failed challenges for a name in one hour. The first delay is short, because a gateway may only have died.
+    private static readonly TimeSpan[] RetryDelays =
+        [TimeSpan.FromSeconds(5), TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(15), TimeSpan.FromHours(1)];
+
+    private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromDays(8);
+    private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
+
+    private static readonly string[] PrivateDomains =
+        [".example", ".example.com", ".example.net", ".example.org", ".test", ".invalid", ".localhost", ".local", ".internal", ".lan", ".arpa"];
+
+    // Stored secrets are immutable, so the same object has the same content.
+    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _known = new(StringComparer.Ordinal);
+    private Dictionary<string, (Secret Secret, HostValidity? Validity)> _used = new(StringComparer.Ordinal);
+
+    /// <summary>Records a failed request, and plans the next one.</summary>
+    /// <param name="before">The previous failure. Null if there is none.</param>
+    /// <param name="authority">The address of the authority.</param>
+    /// <param name="result">The failure.</param>
+    /// <param name="now">The current time.</param>
+    public static FailedOrder Fail(FailedOrder? before, string authority, AcmeResult result, DateTimeOffset now)
+    {
+        uint count = (before?.Count ?? 0) + 1;
+        TimeSpan delay = count > MaxHourlyAttempts ? TimeSpan.FromDays(1) : RetryDelays[Math.Min(count, RetryDelays.Length) - 1];
+        delay = result.RetryAfter > MaxRetryDelay ? MaxRetryDelay : result.RetryAfter > delay ? result.RetryAfter : delay;
+        return new FailedOrder
+        {
+            Authority = authority, Reason = result.Error, Count = count, FailedAt = now.ToTimestamp(), RetryAt = (now + delay).ToTimestamp(),
+        };
+    }
+
+    /// <summary>Decides the state of all host names. A request is due if its <see cref="HostStatus.NextAttemptAt"/> is not in the future.</summary>
+    /// <returns>The states, ordered by host name.</returns>
+    public List<HostStatus> Plan(IStoreReader state, DateTimeOffset now, bool hasGateway)
+    {
+        (_known, _used) = (_used, new(StringComparer.Ordinal));
+        string authority = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec).Url;
+        var plan = new List<HostStatus>();
+        foreach (IGrouping<string, PublishedService> services in LabelReader.ReadAll(state.All<Service>())
+            .SelectMany(static s => s.GetHosts(), static (service, host) => (service, host))
+            .GroupBy(static p => p.host, static p => p.service, StringComparer.Ordinal)
+            .OrderBy(static g => g.Key, StringComparer.Ordinal))
+        {
+            var status = new HostStatus { Host = services.Key, Services = { services.Select(static s => s.Name) } };
+            HostStatus? stored = HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(status.Host)));
+            string? own = services.Select(static s => s.Certificate).FirstOrDefault(static c => c is not null);
+            status.Source = own is null ? Source.Automatic : own == GatewayLabels.NoCertificate ? Source.None : Source.Own;
+            plan.Add(status);
+            if (status.Source == Source.None)
+            {
+                continue;
+            }
+
+            Secret? secret = own is null ? state.GetByName<Secret>(HostSecrets.Prefix + status.Host) : HostSecrets.FindOwn(state, own);
+            HostValidity? validity = Use(status, secret);
+            if (own is null)
+            {
+                // After a change of the authority, the old certificate stays in use until the new one is there.
+                PlanOrder(status, stored, HostSecrets.GetAuthority(secret) == authority ? validity : null, authority, now, hasGateway);
+            }
+            else if (validity is not { } valid)
+            {
+                status.Problem = HostSecrets.DescribeUnusable(secret, own, status.Host);
+            }
+            else if (valid.End - ExpiryWarning < now && valid.RenewAt < now)
+            {
+                status.Problem = $"the certificate is valid only until {valid.End:u}: replace it with 'swarmctl secret update {own} FILE'";
+            }
+
+            if (validity is null && stored is { SecretId.Length: > 0 })
+            {
+                Use(status, state.Get<Secret>(stored.SecretId));
+            }
+        }
+
+        return plan;
+    }
+
+    /// <summary>
+    /// Finds the certificates that have expired, and that no host name of a plan uses. Others stay for the next deployment, because
+    /// authorities limit the certificates for each name.
+    /// </summary>
+    public List<Secret> FindUnused(IStoreReader state, IEnumerable<HostStatus> plan, DateTimeOffset now)
+    {
+        HashSet<string> used = [.. plan.Select(static s => s.SecretId)];
+        return [.. state.ByNamePrefix<Secret>(HostSecrets.Prefix).Where(s =>
+            s.Internal && !used.Contains(s.Id) && !(Read(s, s.Spec.Annotations.Name[HostSecrets.Prefix.Length..])?.End > now))];
+    }
+
+    private static void PlanOrder(HostStatus status, HostStatus? stored, HostValidity? validity, string authority, DateTimeOffset now, bool hasGateway)
+    {
+        // If the certificate is from the future, the clock is wrong and the renewal would be late. The request reports this.
+        if (validity is { } valid && now < valid.RenewAt && now > valid.Start - AcmeClient.MaxClockSkew)
+        {
+            status.NextAttemptAt = valid.RenewAt.ToTimestamp();
+            return;
+        }
+
+        status.Failure = stored?.Failure?.Authority == authority ? stored.Failure : null;
+        string? obstacle = FindObstacle(status.Host, authority) ?? (hasGateway ? null : NoGateway);
+        status.Problem = obstacle ?? status.Failure?.Reason ?? "";
+        if (obstacle is null)
+        {
+            // A failure in the future was recorded with a wrong clock.
+            status.NextAttemptAt = status.Failure is { } failure && failure.FailedAt.ToTime() < now + AcmeClient.MaxClockSkew ? failure.RetryAt
+                : stored?.NextAttemptAt.ToTime() <= now ? stored!.NextAttemptAt
+                : now.ToTimestamp();
+        }
+    }
+
+    private static string? FindObstacle(string host, string authority)
+    {
+        const string Advice = $"Set the label {GatewayLabels.Certificate} to a secret with your own certificate, or to {GatewayLabels.NoCertificate}";
+        bool isPrivate = !host.Contains('.', StringComparison.Ordinal) || PrivateDomains.Any(d => $".{host}".EndsWith(d, StringComparison.Ordinal));
+        return host.StartsWith('*') || IPAddress.TryParse(host, out _) ? $"the cluster requests no certificates for names with * or for addresses. {Advice}"
+            : isPrivate && authority == AcmeSettings.LetsEncrypt ? $"Let's Encrypt issues no certificates for private names and for examples. {Advice}"
+            : null;
+    }
+
+    private HostValidity? Use(HostStatus status, Secret? secret)
+    {
+        HostValidity? validity = secret is null ? null : Read(secret, status.Host);
+        (status.SecretId, status.ExpiresAt) = (validity is null ? "" : secret!.Id, validity?.End.ToTimestamp());
+        return validity;
+    }
+
+    private HostValidity? Read(Secret secret, string host)
+    {
+        string key = $"{secret.Id} {host}";
+        return (_used[key] = _known.TryGetValue(key, out var known) && ReferenceEquals(known.Secret, secret)
+            ? known : (secret, HostSecrets.Read(secret, host))).Validity;
+    }
+}

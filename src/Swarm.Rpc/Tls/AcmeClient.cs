@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Buffers.Text;
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Swarm.Core;
+
+namespace Swarm.Rpc;
+
+/// <summary>The result of a request for a certificate.</summary>
+/// <param name="Pem">The certificate, its chain and its private key. Empty after a failure.</param>
+/// <param name="Error">The reason for the failure, and what to do. Empty after a success.</param>
+/// <param name="RetryAfter">The time during which the authority accepts no further request. Zero if it named none.</param>
+internal sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryAfter = default);
+
+/// <summary>Requests one certificate with ACME (RFC 8555) and the challenge HTTP-01. Not thread-safe.</summary>
+/// <remarks>
+/// The response to a challenge is its token and the thumbprint of the account key. So gateways need only this thumbprint, and each of them
+/// can respond to each challenge.
+/// </remarks>
+internal sealed class AcmeClient : IDisposable
+{
+    /// <summary>The largest accepted difference between our clock and the clock of the authority.</summary>
+    public static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
+
+    private const int MaxRejectedNonces = 40;
+    private const int MaxResponseBytes = 256 * 1024;
+    private const int MaxDetail = 400;
+    private const string ErrorPrefix = "urn:ietf:params:acme:error:";
+
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(3);
+
+    private readonly ECDsa _account = ECDsa.Create();
+    private readonly AcmeSettings _settings;
+    private readonly TimeProvider _time;
+    private readonly HttpClient _http;
+    private readonly CancellationToken _cancellation;
+    private string _newNonce = "";
+    private string? _nonce;
+    private string? _accountUrl;
+    private TimeSpan _retryAfter;
+
+    private AcmeClient(AcmeSettings settings, TimeProvider time, CancellationToken cancellation)
+    {
+        (_settings, _time, _cancellation) = (settings, time, cancellation);
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
+        if (settings.Root.Length > 0)
+        {
+            var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+            policy.CustomTrustStore.ImportFromPem(settings.Root);
+            handler.SslOptions.CertificateChainPolicy = policy;
+        }
+
+        _http = new HttpClient(handler) { MaxResponseContentBufferSize = MaxResponseBytes, Timeout = Timeout.InfiniteTimeSpan };
+        _http.DefaultRequestHeaders.UserAgent.ParseAdd("swarm-acme");
+    }
+
+    /// <summary>Creates the private key of an account, in PEM.</summary>
+    public static string CreateAccountKey()
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        return key.ExportPkcs8PrivateKeyPem();
+    }
+
+    /// <summary>Gets the thumbprint of an account key (RFC 7638).</summary>
+    public static string GetThumbprint(string accountKey)
+    {
+        using var key = ECDsa.Create();
+        key.ImportFromPem(accountKey);
+        return Base64Url.EncodeToString(SHA256.HashData(Encoding.UTF8.GetBytes(GetPublicKey(key).ToJsonString())));
+    }
+
+    /// <summary>Requests a certificate with a new key. Creates the account if the authority does not know it.</summary>
+    /// <exception cref="OperationCanceledException">The caller has cancelled the request. All other errors are in the result.</exception>
+    public static async Task<AcmeResult> OrderAsync(
+        AcmeSettings settings, string accountKey, string host, TimeProvider time, CancellationToken cancellationToken)
+    {
+        using var limit = new CancellationTokenSource(MaxDuration, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, cancellationToken);
+        AcmeClient? client = null;
+        try
+        {
+            client = new AcmeClient(settings, time, either.Token);
+            client._account.ImportFromPem(accountKey);
+            return new AcmeResult(await client.OrderAsync(new IdnMapping().GetAscii(host)));
+        }
+        catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
+        {
+            return new AcmeResult("", Describe(e, settings.Url, time), client?._retryAfter ?? default);
+        }
+        finally
+        {
+            client?.Dispose();
+        }
+    }
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _account.Dispose();
+    }
+
+    private static string Describe(Exception error, string url, TimeProvider time)
+    {
+        string reason = OneLine(error.GetBaseException().Message);
+        return error switch
+        {
+            SwarmException => error.Message,
+            OperationCanceledException => $"the authority {url} has not completed the request in {MaxDuration.TotalMinutes:0} minutes",
+            HttpRequestException when reason.Contains(nameof(X509ChainStatusFlags.NotTimeValid), StringComparison.Ordinal) =>
+                $"the certificate of the authority {url} is not valid at {time.GetUtcNow():u}, the time of the leader. Check the clocks of the managers",
+            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
+                $"the leader does not trust the authority {url}: {reason}. Set its root with 'swarmctl cluster update --acme-root FILE'",
+            HttpRequestException => $"the leader cannot reach the authority {url}: {reason}. Allow connections from all managers to this address",
+            _ => $"the response of the authority {url} is not valid: {reason}. Check 'swarmctl cluster update --acme-url'",
+        };
+    }
+
+    // The order of the members is part of the thumbprint.
+    private static JsonObject GetPublicKey(ECDsa key)
+    {
+        ECPoint point = key.ExportParameters(includePrivateParameters: false).Q;
+        return new JsonObject { ["crv"] = "P-256", ["kty"] = "EC", ["x"] = Base64Url.EncodeToString(point.X), ["y"] = Base64Url.EncodeToString(point.Y) };
+    }
+
+    private static string Text(JsonNode? node, string name) => (string?)node?[name] ?? throw new JsonException($"'{name}' is missing");
+
+    private static string OneLine(string text) => string.Concat(text.Take(MaxDetail).Select(static c => char.IsControl(c) ? ' ' : c)).TrimEnd('.', ' ');
+
+    private static string Detail(JsonNode? problem) => OneLine((string?)problem?["detail"] ?? "it names no reason");
+
+    private static SwarmException Failure(string message) => new(SwarmErrorCode.Unavailable, message);
+
+    private async Task<string> OrderAsync(string host)
+    {
+        using var get = new HttpRequestMessage(HttpMethod.Get, _settings.Url);
+        Response first = await SendAsync(get);
+
+        // With a wrong clock, each new certificate would seem to need a renewal. This would exhaust the limits of the authority.
+        if (first.Date is { } date && (date - _time.GetUtcNow()).Duration() > MaxClockSkew)
+        {
+            throw Failure($"the clock of the leader shows {_time.GetUtcNow():u}, but the clock of the authority {date:u}. Correct the clocks of the managers");
+        }
+
+        JsonNode directory = RequireSuccess(first).Json;
+        _newNonce = Text(directory, "newNonce");
+        await RegisterAsync(Text(directory, "newAccount"));
+        Response created = await PostAsync(
+            Text(directory, "newOrder"), new JsonObject { ["identifiers"] = new JsonArray(new JsonObject { ["type"] = "dns", ["value"] = host }) });
+        string orderUrl = created.Location;
+        foreach (JsonNode? authorization in created.Json["authorizations"]?.AsArray() ?? [])
+        {
+            await AuthorizeAsync((string)authorization!, host);
+        }
+
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest(new X500DistinguishedName(""), key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddDnsName(host);
+        request.CertificateExtensions.Add(names.Build(critical: true));
+        JsonNode order = await PollAsync(orderUrl, "pending");
+        await PostAsync(Text(order, "finalize"), new JsonObject { ["csr"] = Base64Url.EncodeToString(request.CreateSigningRequest()) });
+        order = await PollAsync(orderUrl, "processing", "ready");
+        return Text(order, "status") == "valid"
+            ? $"{(await PostAsync(Text(order, "certificate"), null)).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
+            : throw Failure($"the authority has not issued the certificate: {Detail(order["error"])}");
+    }
+
+    private async Task RegisterAsync(string url)
+    {
+        JsonArray GetContacts() => _settings.Contact.Length > 0 ? new JsonArray((JsonNode)("mailto:" + _settings.Contact)) : new JsonArray();
+
+        Response account = await PostAsync(url, new JsonObject { ["termsOfServiceAgreed"] = true, ["contact"] = GetContacts() });
+        _accountUrl = account.Location;
+
+        // For an existing account, the authority has ignored the contact.
+        if (account.Status == HttpStatusCode.OK && _settings.Contact.Length > 0 && !JsonNode.DeepEquals(account.Json["contact"], GetContacts()))
+        {
+            await PostAsync(_accountUrl, new JsonObject { ["contact"] = GetContacts() });
+        }
+    }
+
+    private async Task AuthorizeAsync(string url, string host)
+    {
+        static JsonNode? FindChallenge(JsonNode authorization) =>
+            authorization["challenges"]?.AsArray().FirstOrDefault(static c => (string?)c?["type"] == "http-01");
+
+        JsonNode authorization = (await PostAsync(url, null)).Json;
+        if (Text(authorization, "status") == "pending")
+        {
+            JsonNode challenge = FindChallenge(authorization)
+                ?? throw Failure("the authority does not offer the challenge HTTP-01. Use another authority, or an own certificate");
+            if (Text(challenge, "status") == "pending")
+            {
+                await PostAsync(Text(challenge, "url"), new JsonObject());
+            }
+
+            authorization = await PollAsync(url, "pending");
+        }
+
+        if (Text(authorization, "status") != "valid")
+        {
+            JsonNode? problem = FindChallenge(authorization)?["error"];
+            throw Failure((string?)problem?["type"] == ErrorPrefix + "caa"
+                ? $"the CAA records of {host} do not allow this authority: {Detail(problem)}"
+                : $"the name {host} does not lead to a gateway of this cluster. The authority reports: {Detail(problem)}. "
+                    + "Check that all its DNS records lead to running gateways, and that their port 80 is open");
+        }
+    }
+
+    private async Task<JsonNode> PollAsync(string url, params string[] waiting)
+    {
+        var delay = new GrowingDelay(_time, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(3));
+        while (true)
+        {
+            JsonNode state = (await PostAsync(url, null)).Json;
+            if (!waiting.Contains(Text(state, "status")))
+            {
+                return state;
+            }
+
+            await Task.Delay(delay.Next(), _time, _cancellation);
+        }
+    }
+
+    // A request without a payload only reads (RFC 8555, section 6.3).
+    private async Task<Response> PostAsync(string url, JsonObject? payload)
+    {
+        for (int rejected = 0; ; rejected++)
+        {
+            if (_nonce is null)
+            {
+                using var head = new HttpRequestMessage(HttpMethod.Head, _newNonce);
+                RequireSuccess(await SendAsync(head));
+            }
+
+            using var request = new HttpRequestMessage(HttpMethod.Post, url) { Content = new StringContent(Sign(url, payload)) };
+            request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/jose+json");
+            Response response = await SendAsync(request);
+            if (rejected == MaxRejectedNonces || (string?)response.Problem?["type"] != ErrorPrefix + "badNonce")
+            {
+                return RequireSuccess(response);
+            }
+        }
+    }
+
+    private string Sign(string url, JsonObject? payload)
+    {
+        static string Encode(JsonObject? json) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(json?.ToJsonString() ?? ""));
+
+        var header = new JsonObject { ["alg"] = "ES256", ["nonce"] = _nonce, ["url"] = url };
+        header.Add(_accountUrl is null ? "jwk" : "kid", _accountUrl is null ? GetPublicKey(_account) : (JsonNode)_accountUrl);
+        (string first, string second) = (Encode(header), Encode(payload));
+        byte[] signature = _account.SignData(Encoding.ASCII.GetBytes($"{first}.{second}"), HashAlgorithmName.SHA256);
+        return new JsonObject { ["protected"] = first, ["payload"] = second, ["signature"] = Base64Url.EncodeToString(signature) }.ToJsonString();
+    }
+
+    private async Task<Response> SendAsync(HttpRequestMessage request)
+    {
+        using HttpResponseMessage response = await _http.SendAsync(request, _cancellation);
+        HttpResponseHeaders headers = response.Headers;
+        _nonce = headers.TryGetValues("Replay-Nonce", out IEnumerable<string>? nonces) ? nonces.First() : null;
+        _retryAfter = response.IsSuccessStatusCode
+            ? default : headers.RetryAfter?.Delta ?? (headers.RetryAfter?.Date - (headers.Date ?? _time.GetUtcNow())) ?? default;
+        string body = await response.Content.ReadAsStringAsync(_cancellation);
+        bool isProblem = response.Content.Headers.ContentType?.MediaType == "application/problem+json" && body.Length > 0;
+        return new Response(response.StatusCode, body, headers.Location, headers.Date, isProblem ? JsonNode.Parse(body) : null);
+    }
+
+    private Response RequireSuccess(Response response) => (int)response.Status is >= 200 and < 300 ? response : throw Failure(
+        (string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests
+            ? $"a limit of the authority is reached: {Detail(response.Problem)}"
+            : $"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {Detail(response.Problem)}");
+
+    private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)
+    {
+        public JsonNode Json => JsonNode.Parse(Body) ?? throw new JsonException("it is empty");
+
+        public string Location => LocationHeader?.OriginalString ?? throw new JsonException("the header Location is missing");
+    }
+}

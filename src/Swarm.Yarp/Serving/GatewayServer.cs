@@ -1,0 +1,208 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Authentication;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Extensions;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.AspNetCore.Server.Kestrel.Https;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.ServiceDiscovery;
+using Swarm.Yarp.Proxying;
+using Yarp.ReverseProxy.Transforms;
+
+namespace Swarm.Yarp.Serving;
+
+/// <summary>The web server of a gateway. It starts after the node, and stops before it.</summary>
+internal sealed class GatewayServer(
+    IPEndPoint http, IPEndPoint https, SwarmClient client, ISwarmEndpoints? endpoints, GatewayTraffic traffic, TimeProvider time, ILoggerFactory loggers)
+    : IHostedLifecycleService, IAsyncDisposable
+{
+    private const string ChallengePath = "/.well-known/acme-challenge/";
+
+    // The gateway shares the open files of its process with the node.
+    private const int MaxConnections = 20_000;
+
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly GatewayCertificates _certificates = new(client.Invoker, time, loggers.CreateLogger<GatewayServer>());
+    private readonly CancellationTokenSource _stop = new();
+    private Task _following = Task.CompletedTask;
+    private WebApplication? _app;
+
+    // An address in use must not leave a new cluster, or interrupt a node that has started.
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        using TcpListener first = Reserve(http, "--gateway-http");
+        using TcpListener second = Reserve(https, "--gateway-https");
+        return Task.CompletedTask;
+    }
+
+    public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StartedAsync(CancellationToken cancellationToken)
+    {
+        _following = _certificates.RunAsync(_stop.Token);
+        _app = Build();
+
+        // If the host stops while its node starts, this is no error.
+        await _app.StartAsync(CancellationToken.None);
+        GatewayLog.GatewayStarted(loggers.CreateLogger<GatewayServer>(), http.ToString(), https.ToString());
+    }
+
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        limit.CancelAfter(StopTimeout);
+        await (_app?.StopAsync(limit.Token) ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await DisposeAsync();
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync();
+        await _following;
+        if (Interlocked.Exchange(ref _app, null) is { } app)
+        {
+            await app.DisposeAsync();
+        }
+    }
+
+    private static TcpListener Reserve(IPEndPoint address, string option)
+    {
+        TcpListener listener = address.Address.Equals(IPAddress.IPv6Any) ? TcpListener.Create(address.Port) : new TcpListener(address);
+        try
+        {
+            listener.Start();
+            return listener;
+        }
+        catch (SocketException e)
+        {
+            listener.Dispose();
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"the gateway cannot listen at {address}: {e.Message}. "
+                    + (e.SocketErrorCode == SocketError.AccessDenied ? "Run as root" : "Stop the program that uses the port")
+                    + $", or set another address with {option} IP:PORT (in C#: a parameter of AddSwarmGateway)",
+                e);
+        }
+    }
+
+    private static void Listen(KestrelServerOptions kestrel, IPEndPoint address, Action<ListenOptions> configure)
+    {
+        if (address.Address.Equals(IPAddress.IPv6Any))
+        {
+            kestrel.ListenAnyIP(address.Port, configure); // This also works without IPv6.
+        }
+        else
+        {
+            kestrel.Listen(address, configure);
+        }
+    }
+
+    private WebApplication Build()
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
+        IServiceCollection services = builder.Services;
+        services.AddSingleton<IHostLifetime, NoLifetime>().AddSingleton(loggers).AddSingleton(client).AddSingleton(time);
+        if (endpoints is not null)
+        {
+            services.AddSingleton(endpoints);
+        }
+
+        // Clients must not be able to claim another address, so all these headers replace the headers of the client.
+        services.AddReverseProxy().LoadFromSwarm().AddTransforms(static route => route
+            .AddXForwarded()
+            .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
+            .AddXForwardedFor("X-Real-IP"));
+
+        // YARP adds a service that writes unused keys to the home directory.
+        services.RemoveAll<IHostedService>();
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
+        {
+            (kestrel.AddServerHeader, kestrel.Limits.MaxRequestBodySize) = (false, null);
+            (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (MaxConnections, MaxConnections);
+            Listen(kestrel, http, static listen => listen.Protocols = HttpProtocols.Http1);
+            Listen(kestrel, https, listen => listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync }));
+        });
+        WebApplication app = builder.Build();
+        app.Services.GetRequiredService<GatewayConfigProvider>().Applied += traffic.Notify;
+        app.Use(ServeHttpAsync);
+        app.UseRouting();
+        app.MapReverseProxy(proxy =>
+        {
+            proxy.Use(traffic.InvokeAsync);
+            proxy.UseSessionAffinity().UseLoadBalancing().UsePassiveHealthChecks();
+        });
+        return app;
+    }
+
+    private async ValueTask<SslServerAuthenticationOptions> SelectCertificateAsync(TlsHandshakeCallbackContext context)
+    {
+        await _certificates.Loaded.WaitAsync(context.CancellationToken);
+        return new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = _certificates.Find(context.ClientHelloInfo.ServerName ?? "")?.Certificate
+                ?? throw new AuthenticationException("the host name has no certificate"),
+        };
+    }
+
+    private async Task ServeHttpAsync(HttpContext context, RequestDelegate next)
+    {
+        // Until the certificates are known, the gateway cannot know which requests need HTTPS.
+        await _certificates.Loaded.WaitAsync(StartTimeout, time, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        HttpRequest request = context.Request;
+        ServedHost? host = _certificates.Find(request.Host.Host);
+        if (!_certificates.Loaded.IsCompleted)
+        {
+            await GatewayTraffic.WritePageAsync(context);
+        }
+        else if (request.IsHttps)
+        {
+            await next(context);
+        }
+        else if (host is not { IsAutomatic: false } && FindChallengeResponse(request.Path.Value ?? "") is { } response)
+        {
+            context.Response.ContentType = "application/octet-stream";
+            await context.Response.WriteAsync(response);
+        }
+        else if (host?.Certificate is not null)
+        {
+            // A client that uses the default port can be behind a router that translates both ports.
+            HostString target = request.Host.Port is null or 80 || https.Port == 443 ? new(request.Host.Host) : new(request.Host.Host, https.Port);
+            context.Response.Redirect(
+                UriHelper.BuildAbsolute(Uri.UriSchemeHttps, target, default, request.Path, request.QueryString), permanent: true, preserveMethod: true);
+        }
+        else
+        {
+            await next(context);
+        }
+    }
+
+    // The response is valid only for the account of the cluster. So the gateway can respond to each token (RFC 8555, section 8.3).
+    private string? FindChallengeResponse(string path) =>
+        path.StartsWith(ChallengePath, StringComparison.Ordinal) && _certificates.Thumbprint is { Length: > 0 } thumbprint
+            && path[ChallengePath.Length..] is { Length: > 0 } token && token.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
+            ? $"{token}.{thumbprint}" : null;
+
+    // The host of the node handles the signals.
+    private sealed class NoLifetime : IHostLifetime
+    {
+        public Task WaitForStartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

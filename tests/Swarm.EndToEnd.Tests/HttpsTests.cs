@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Swarm.EndToEnd.Tests;
+
+/// <summary>Runs gateways in swarmd, and gets their certificates from pebble.</summary>
+public sealed class HttpsTests
+{
+    private const string Host = "shop.example.com";
+    private const string First = "127.0.0.2";
+    private const string Second = "127.0.0.3";
+
+    private readonly int _http = TestCluster.FreePort();
+    private readonly int _https = TestCluster.FreePort();
+
+    [Fact]
+    public async Task Certificate_GatewayDiesDuringTheChallenge_ComesThroughAnotherGateway_AndIsRenewed()
+    {
+        // The worker has the second gateway, and only the manager runs tasks.
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0, name =>
+        [
+            "--executor", "process", "--process-user", Environment.UserName, "--gateway",
+            "--gateway-http", $"{(name == "node-1" ? First : Second)}:{_http}", "--gateway-https", $"{(name == "node-1" ? First : Second)}:{_https}",
+        ]);
+        NodeProcess worker = cluster.StartWorker("node-2");
+        await using var pebble = new Pebble(cluster.Directory, Second, _http, validSeconds: 9);
+        await pebble.WaitAsync();
+        await cluster.WaitForNodesAsync(2);
+        await Eventually.TrueAsync(() => worker.Output.Contains("--label-add swarm.gateway=true", StringComparison.Ordinal), () => worker.Output);
+        (await cluster.CtlAsync("node", "update", "node-2", "--label-add", "swarm.gateway=true")).Succeeded();
+        (await cluster.CtlAsync(
+            "cluster", "update", "--acme-url", pebble.Url, "--acme-root", pebble.TlsRoot, "--acme-contact", "admin@example.com")).Succeeded();
+
+        // The worker responds to the challenge, and both gateways serve the certificate.
+        (await cluster.CtlAsync(
+            "service", "create", "--name", "shop", "--runtime", "process", "--command", Tool.Replica, "--running-when-listening",
+            "--constraint", "node.role==manager", "--host", "first.example.com", "--wait")).Succeeded();
+        foreach (string gateway in new[] { Second, First })
+        {
+            await cluster.WaitUntilAsync($"{gateway} serves HTTPS", async () => await FindCertificateAsync(pebble, gateway, "first.example.com") is not null);
+        }
+
+        worker.Pause();
+        (await cluster.CtlAsync("service", "update", "shop", "--host", Host)).Succeeded();
+        await Eventually.TrueAsync(() => pebble.Output.Contains($"HTTP: http://{Host}", StringComparison.Ordinal), () => pebble.Output);
+        await worker.KillAsync();
+        await Eventually.TrueAsync(
+            () => cluster.ManagerProcess.Output.Contains($"the name {Host} does not lead to a gateway of this cluster", StringComparison.Ordinal),
+            () => cluster.ManagerProcess.Output);
+        await pebble.SetAddressAsync(First);
+
+        string? issued = null;
+        await cluster.WaitUntilAsync("the other gateway serves HTTPS", async () => (issued = await FindCertificateAsync(pebble, First, Host)) is not null);
+        await cluster.WaitUntilAsync("the certificate is renewed", async () =>
+        {
+            string? current = await FindCertificateAsync(pebble, First, Host);
+            Assert.NotNull(current);
+            return current != issued;
+        });
+        Assert.Equal([Host, "shop"], (await cluster.CtlAsync("host", "ls")).Succeeded().Rows.Single()[..2]);
+    }
+
+    [Fact]
+    public async Task Example_OfThePage_ServesWorkOfTheProgram()
+    {
+        DirectoryInfo home = Directory.CreateTempSubdirectory("swarm-https-");
+        try
+        {
+            // Let's Encrypt has no certificates for this name. So the cluster sends no request, and the gateway serves HTTP.
+            string printed = await DocumentedCode.RunAsync(
+                "docs/https.md",
+                "AddSwarmGateway()",
+                ("AddSwarmNode()", $"AddSwarmNode(n => (n.StateDirectory, n.Listen) = (\"{home}\", \"127.0.0.1:{TestCluster.FreePort()}\"))"),
+                ("AddSwarmGateway()", $"AddSwarmGateway(new(System.Net.IPAddress.Loopback, {_http}), new(System.Net.IPAddress.Loopback, {_https}))"),
+                ("await builder.Build().RunAsync();", $$"""
+                    using IHost host = builder.Build();
+                    await host.StartAsync();
+                    using var http = new HttpClient { DefaultRequestHeaders = { Host = "{{Host}}" } };
+                    using var limit = new CancellationTokenSource({{TestLimits.HangSeconds}}_000);
+                    using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+                    while (!(await http.GetAsync("http://127.0.0.1:{{_http}}/")).IsSuccessStatusCode && await timer.WaitForNextTickAsync(limit.Token)) { }
+                    Console.WriteLine(await http.GetStringAsync("http://127.0.0.1:{{_http}}/"));
+                    await host.StopAsync();
+                    """));
+
+            Assert.StartsWith("Hello from shop.", printed, StringComparison.Ordinal);
+        }
+        finally
+        {
+            home.Delete(recursive: true);
+        }
+    }
+
+    // Returns the certificate with which the service responds. On a slow machine, it can have expired already.
+    private async Task<string?> FindCertificateAsync(Pebble pebble, string gateway, string host)
+    {
+        var policy = new X509ChainPolicy
+        {
+            TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck,
+            VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid,
+        };
+        policy.CustomTrustStore.ImportFromPemFile(pebble.IssuingRoot);
+        string? thumbprint = null;
+        using var client = new HttpClient(new SocketsHttpHandler
+        {
+            UseProxy = false,
+            SslOptions = { CertificateChainPolicy = policy, AllowTlsResume = false },
+            PlaintextStreamFilter = (context, _) =>
+            {
+                thumbprint = ((SslStream)context.PlaintextStream).RemoteCertificate!.GetCertHashString();
+                return ValueTask.FromResult(context.PlaintextStream);
+            },
+            ConnectCallback = async (_, cancellationToken) =>
+            {
+                var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+                await socket.ConnectAsync(IPAddress.Parse(gateway), _https, cancellationToken);
+                return new NetworkStream(socket, ownsSocket: true);
+            },
+        });
+        try
+        {
+            using HttpResponseMessage response = await client.GetAsync($"https://{host}/");
+            return response.IsSuccessStatusCode ? thumbprint : null;
+        }
+        catch (HttpRequestException)
+        {
+            return null;
+        }
+    }
+}

@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager.ControlApi;
+using Swarm.Manager.Tests.Gateways;
+using Swarm.Rpc;
+
+namespace Swarm.Manager.Tests.ControlApi;
+
+/// <summary>Tests the rules about host names and their certificates.</summary>
+public sealed class GatewayRuleTests
+{
+    [Fact]
+    public async Task GatewayAdministrator_Accepted()
+    {
+        using ControlHarness harness = await StartAsync();
+        Service shop = await harness.CreateServiceAsync(Published("shop", "shop.example"));
+
+        await CallAsWorkerAsync(harness);
+        await harness.UpdateServiceAsync(shop, static s => s.Replicated.Replicas = 3);
+    }
+
+    [Fact]
+    public async Task GatewayAdministrator_Rejected()
+    {
+        using ControlHarness harness = await StartAsync();
+        Service shop = await harness.CreateServiceAsync(Published("shop", "shop.example"));
+        Cluster cluster = await harness.PutClusterAsync();
+        Node node = await CallAsWorkerAsync(harness);
+        var spec = new NodeSpec { Annotations = new Annotations { Labels = { [GatewayLabels.NodeLabel] = "true" } } };
+
+        await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.CreateServiceAsync(Published("bank", "bank.example")));
+        await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.UpdateServiceAsync(shop, static s => s.Annotations.Labels.Clear()));
+        await ControlRules.GatewayAdministrator.RejectsAsync(
+            () => harness.Control.UpdateNode(new UpdateNodeRequest { NodeId = node.Id, NodeVersion = node.Meta.Version, Spec = spec }, harness.Context));
+        await ControlRules.GatewayAdministrator.RejectsAsync(() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "https://ca.example"));
+    }
+
+    [Fact]
+    public async Task GatewaySetting_Accepted()
+    {
+        using ControlHarness harness = await StartAsync();
+        Secret own = await harness.CreateSecretAsync("own", TestCertificates.Create("*.shop.example", harness.Time.GetUtcNow()));
+        Service earlier = await harness.PutAsync(new Service { Id = "earlier", Spec = Published("earlier", "not a name") });
+
+        await harness.CreateServiceAsync(Published("shop", "www.shop.example,*.shop.example", GatewayLabels.Certificate, "own"));
+        await harness.UpdateServiceAsync(earlier, static s => s.Replicated.Replicas = 3);
+
+        await ControlRules.DataInUse.RejectsAsync(() => harness.Control.RemoveSecret(new RemoveSecretRequest { SecretId = own.Id }, harness.Context));
+    }
+
+    [Fact]
+    public async Task GatewaySetting_Rejected()
+    {
+        using ControlHarness harness = await StartAsync();
+        Cluster cluster = await harness.PutClusterAsync();
+        await harness.CreateSecretAsync("other", TestCertificates.Create("other.example", harness.Time.GetUtcNow()));
+
+        (Func<Task> Call, string Text)[] cases =
+        [
+            (() => harness.CreateServiceAsync(Published("shop", "https://shop.example")), "is not a host name"),
+            (() => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "missing")), "there is no secret missing"),
+            (() => harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "other")), "no certificate for shop.example"),
+            (() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "http://ca.example"), "use an address with HTTPS"),
+            (() => SetAsync(harness, cluster, AcmeSettings.ContactLabel, "admin"), "use one e-mail address"),
+            (() => SetAsync(harness, cluster, AcmeSettings.RootLabel, "root.pem"), "use certificates in PEM"),
+        ];
+
+        foreach ((Func<Task> call, string text) in cases)
+        {
+            Assert.Contains(text, (await ControlRules.GatewaySetting.RejectsAsync(call)).Message, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task HostTaken_Accepted()
+    {
+        using ControlHarness harness = await StartAsync();
+        Service shop = await harness.CreateServiceAsync(Published("shop", "shop.example"));
+
+        await harness.CreateServiceAsync(Published("api", "shop.example", GatewayLabels.Path, "/api"));
+        await harness.UpdateServiceAsync(shop, static s => s.Annotations.Labels[GatewayLabels.Host] = "shop.example,www.shop.example");
+    }
+
+    [Fact]
+    public async Task HostTaken_Rejected()
+    {
+        using ControlHarness harness = await StartAsync();
+        await harness.CreateServiceAsync(Published("shop", "shop.example"));
+        Service api = await harness.CreateServiceAsync(Published("api", "shop.example", GatewayLabels.Path, "/api"));
+
+        var error = await ControlRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "new.example,Shop.example")));
+        await ControlRules.HostTaken.RejectsAsync(() => harness.UpdateServiceAsync(api, static s => s.Annotations.Labels[GatewayLabels.Path] = "/"));
+
+        Assert.StartsWith("service shop is already published at shop.example: ", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task SecretInternal_Accepted()
+    {
+        using ControlHarness harness = await StartAsync();
+
+        await harness.CreateServiceAsync(WithSecret(await harness.CreateSecretAsync("password")));
+    }
+
+    [Fact]
+    public async Task SecretInternal_Rejected()
+    {
+        using ControlHarness harness = await StartAsync();
+        await harness.Writer.SubmitAsync("test", static tx => HostSecrets.Put(tx, HostSecrets.Account, "key", "https://ca.example"));
+
+        await ControlRules.SecretInternal.RejectsAsync(() => harness.CreateServiceAsync(WithSecret(harness.State.All<Secret>().Single())));
+    }
+
+    private static async Task<ControlHarness> StartAsync()
+    {
+        ControlHarness harness = await ControlHarness.StartAsync();
+        harness.Context.SetCaller(new CallerIdentity(CallerRole.Client, "alice"));
+        return harness;
+    }
+
+    private static Task<Node> CallAsWorkerAsync(ControlHarness harness)
+    {
+        harness.Context.SetCaller(new CallerIdentity(CallerRole.Client, "w1"));
+        return harness.PutAsync(TestObjects.Node("w1"));
+    }
+
+    private static Task<UpdateClusterResponse> SetAsync(ControlHarness harness, Cluster cluster, string label, string value)
+    {
+        ClusterSpec spec = cluster.Spec.Clone();
+        spec.Annotations.Labels[label] = value;
+        return harness.Control.UpdateCluster(
+            new UpdateClusterRequest { ClusterId = cluster.Id, ClusterVersion = cluster.Meta.Version, Spec = spec }, harness.Context);
+    }
+
+    private static ServiceSpec Published(string name, string host, string label = "owner", string value = "me")
+    {
+        ServiceSpec spec = Specs.Service(name);
+        (spec.Annotations.Labels[GatewayLabels.Host], spec.Annotations.Labels[label]) = (host, value);
+        return spec;
+    }
+
+    private static ServiceSpec WithSecret(Secret secret)
+    {
+        ServiceSpec spec = Specs.Service();
+        spec.Task.Container.Secrets.Add(new SecretReference
+        {
+            SecretId = secret.Id, SecretName = "key", File = new FileTarget { Name = "key", Uid = "0", Gid = "0" },
+        });
+        return spec;
+    }
+}

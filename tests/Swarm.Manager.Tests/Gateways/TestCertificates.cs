@@ -1,0 +1,21 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
+
+namespace Swarm.Manager.Tests.Gateways;
+
+/// <summary>Creates certificates for host names.</summary>
+internal static class TestCertificates
+{
+    /// <summary>Creates a certificate that is valid for 90 days, with its private key, in PEM.</summary>
+    public static string Create(string host, DateTimeOffset start)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=test", key, HashAlgorithmName.SHA256);
+        var names = new SubjectAlternativeNameBuilder();
+        names.AddDnsName(host);
+        request.CertificateExtensions.Add(names.Build());
+        using X509Certificate2 certificate = request.CreateSelfSigned(start, start.AddDays(90));
+        return $"{certificate.ExportCertificatePem()}\n{key.ExportPkcs8PrivateKeyPem()}\n";
+    }
+}

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using System.Net.WebSockets;
+using Grpc.Core;
+using Grpc.Net.Client;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.ServiceDiscovery;
+using Swarm.Yarp.Tests.Support;
+
+namespace Swarm.Yarp.Tests.Serving;
+
+/// <summary>Sends requests through the gateway of <c>AddSwarmGateway</c>.</summary>
+public sealed class GatewayServerTests : IAsyncDisposable
+{
+    private const string Host = "shop.example";
+    private const string Url = "https://shop.example/";
+
+    private readonly HttpsGateway _gateway = new();
+
+    public ValueTask DisposeAsync() => _gateway.DisposeAsync();
+
+    [Fact]
+    public async Task Request_WithForgedHeaders_ReachesTheTaskWithTheRealClient()
+    {
+        string[] names = ["Host", "Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Real-IP"];
+        await StartAsync(await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Select(n => http.Request.Headers[n])))));
+        Array.ForEach(names[1..], name => _gateway.Http.DefaultRequestHeaders.Add(name, "forged"));
+
+        using HttpResponseMessage response = await _gateway.Http.GetAsync(Url);
+
+        Assert.Equal(HttpVersion.Version20, response.Version);
+        Assert.Equal(
+            "shop.example proto=https;host=\"shop.example\";for=127.0.0.1 127.0.0.1 https shop.example 127.0.0.1",
+            await response.Content.ReadAsStringAsync());
+    }
+
+    [Fact]
+    public async Task Http_HostWithACertificate_IsRedirected_ExceptForChallenges()
+    {
+        const string Challenge = ".well-known/acme-challenge/";
+        SwarmEndpoint task = await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task"));
+        _gateway.Cluster.Put("plain", [(GatewayLabels.Host, "plain.example")], task);
+        _gateway.SendHost("plain.example", HostStatus.Types.Source.None, hasCertificate: false);
+        await StartAsync(task);
+        Assert.Equal("task", await _gateway.Http.GetStringAsync("http://plain.example/" + Challenge + "token"));
+        await Eventually.TrueAsync("the redirect", async () => (await _gateway.Http.GetAsync("http://shop.example/")).Headers.Location is not null);
+
+        using HttpResponseMessage usual = await _gateway.Http.PostAsync("http://shop.example/a%20b?c=d", null);
+        using HttpResponseMessage other = await _gateway.Http.GetAsync($"http://shop.example:{_gateway.HttpPort}/{Challenge}%3Cb%3E");
+
+        Assert.Equal((HttpStatusCode.PermanentRedirect, Url + "a%20b?c=d"), (usual.StatusCode, usual.Headers.Location!.OriginalString));
+        Assert.Equal(_gateway.HttpsPort, other.Headers.Location!.Port);
+        Assert.Equal("to-ken.account", await _gateway.Http.GetStringAsync("http://shop.example/" + Challenge + "to-ken"));
+        await Assert.ThrowsAsync<HttpRequestException>(() => _gateway.Http.GetAsync("https://plain.example/"));
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task WebSocket_CertificateIsRenewedAndManagerIsLost_StaysOpen(int version)
+    {
+        await StartAsync(await _gateway.AddServerAsync(EchoWebSocketAsync));
+        using var socket = new ClientWebSocket();
+        (socket.Options.HttpVersion, socket.Options.HttpVersionPolicy) = (new Version(version, 2 - version), HttpVersionPolicy.RequestVersionExact);
+        await socket.ConnectAsync(new Uri("wss://shop.example/"), _gateway.Http, default);
+
+        string renewed = _gateway.SendHost(Host);
+        _gateway.LoseManager();
+        await Eventually.TrueAsync("new connections get the new certificate", async () =>
+        {
+            using HttpClient client = _gateway.CreateClient();
+            await client.GetStringAsync(Url);
+            return _gateway.LastCertificate == renewed;
+        });
+
+        byte[] received = new byte[1];
+        await socket.SendAsync(new byte[] { 42 }, WebSocketMessageType.Binary, true, default(CancellationToken));
+        await socket.ReceiveAsync(received, default).WaitAsync(TestLimits.Hang);
+        Assert.Equal(42, received[0]);
+    }
+
+    [Fact]
+    public async Task Grpc_StreamInBothDirections_HasItsMessagesAndItsStatus()
+    {
+        await StartAsync(await _gateway.AddServerAsync(EchoGrpcAsync, HttpProtocols.Http2), (GatewayLabels.Protocol, "h2c"));
+        using var channel = GrpcChannel.ForAddress(Url, new GrpcChannelOptions { HttpClient = _gateway.Http });
+        var method = new Method<string, string>(MethodType.DuplexStreaming, "Shop", "Echo", Marshallers.StringMarshaller, Marshallers.StringMarshaller);
+        using AsyncDuplexStreamingCall<string, string> call = channel.CreateCallInvoker().AsyncDuplexStreamingCall(method, null, default);
+
+        foreach (string text in new[] { "first", "second" })
+        {
+            await call.RequestStream.WriteAsync(text);
+            Assert.True(await call.ResponseStream.MoveNext().WaitAsync(TestLimits.Hang));
+            Assert.Equal(text, call.ResponseStream.Current);
+        }
+
+        await call.RequestStream.CompleteAsync();
+        Assert.Equal(StatusCode.NotFound, (await Assert.ThrowsAsync<RpcException>(() => call.ResponseStream.MoveNext())).StatusCode);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public async Task Request_NoTaskAcceptsIt_GetsThePage(int deadTasks)
+    {
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], [.. Enumerable.Range(0, deadTasks).Select(static _ => Dead())]);
+        _gateway.SendHost(Host);
+        await _gateway.StartAsync();
+
+        using HttpResponseMessage response = await _gateway.Http.GetAsync(Url);
+
+        Assert.Equal((HttpStatusCode.ServiceUnavailable, "text/html"), (response.StatusCode, response.Content.Headers.ContentType!.MediaType));
+        Assert.Contains("not available at the moment", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Request_SomeTasksAcceptNoConnection_ReachesAnotherTaskWithItsBody()
+    {
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], Dead(), Dead(), await _gateway.AddServerAsync(EchoBodyAsync));
+        _gateway.SendHost(Host);
+        await _gateway.StartAsync();
+
+        for (int i = 0; i < 10; i++)
+        {
+            Assert.Equal("order", await PostAsync("order"));
+        }
+    }
+
+    [Fact]
+    public async Task Request_ServiceAtZero_IsReported_AndWaitsUntilTheTaskListens()
+    {
+        SwarmEndpoint task = Dead();
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)]);
+        _gateway.SendHost(Host);
+        Task reported = WatchClients();
+        Assert.Null(await MeasureAsync());
+        await _gateway.StartAsync();
+
+        Task<string> response = PostAsync("order");
+        await reported;
+        Assert.Equal(new ServiceTraffic { OpenConnections = 1, WasUsed = true, IsClientWaiting = true }, await MeasureAsync());
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], task);
+        await Eventually.TrueAsync("the request has found the task", async () => (await MeasureAsync())?.IsClientWaiting == false);
+        await _gateway.AddServerAsync(EchoBodyAsync, port: task.Port);
+
+        Assert.Equal("order", await response);
+        await Eventually.TrueAsync("the service is idle", async () => new ServiceTraffic().Equals(await MeasureAsync()));
+    }
+
+    [Fact]
+    public async Task Request_ServiceIsClosedForItsStop_WaitsAlthoughATaskRuns()
+    {
+        await StartAsync(await _gateway.AddServerAsync(EchoBodyAsync));
+        Task reported = WatchClients();
+        await MeasureAsync(isClosed: true);
+
+        Task<string> response = PostAsync("order");
+        await reported;
+        Assert.True((await MeasureAsync(isClosed: true))!.IsClientWaiting);
+        Assert.False(response.IsCompleted);
+        await MeasureAsync();
+
+        Assert.Equal("order", await response);
+    }
+
+    [Fact]
+    public async Task Start_PortIsInUse_NamesTheOption()
+    {
+        using var other = new TcpListener(IPAddress.Loopback, _gateway.HttpsPort);
+        other.Start();
+
+        SwarmException error = await Assert.ThrowsAsync<SwarmException>(_gateway.StartAsync);
+
+        Assert.Contains("Stop the program that uses the port, or set another address with --gateway-https", error.Message, StringComparison.Ordinal);
+    }
+
+    private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
+
+    private static Task EchoBodyAsync(HttpContext http) => http.Request.Body.CopyToAsync(http.Response.Body);
+
+    private static async Task EchoWebSocketAsync(HttpContext http)
+    {
+        if (http.WebSockets.IsWebSocketRequest)
+        {
+            using WebSocket socket = await http.WebSockets.AcceptWebSocketAsync();
+            byte[] message = new byte[1];
+            await socket.ReceiveAsync(message, default);
+            await socket.SendAsync(message, WebSocketMessageType.Binary, true, default(CancellationToken));
+            await socket.ReceiveAsync(message, default);
+        }
+    }
+
+    // Requests and responses of gRPC have the same frames. The status is in the trailers.
+    private static async Task EchoGrpcAsync(HttpContext http)
+    {
+        http.Response.ContentType = "application/grpc";
+        await EchoBodyAsync(http);
+        http.Response.AppendTrailer("grpc-status", "5");
+    }
+
+    private Task StartAsync(SwarmEndpoint task, params (string, string)[] labels)
+    {
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host), .. labels], task);
+        _gateway.SendHost(Host);
+        return _gateway.StartAsync();
+    }
+
+    private async Task<string> PostAsync(string body)
+    {
+        using var content = new StringContent(body);
+        using HttpResponseMessage response = await _gateway.Http.PostAsync(Url, content);
+        return await response.Content.ReadAsStringAsync();
+    }
+
+    private Task WatchClients()
+    {
+        var reported = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _gateway.Traffic.WatchClients(() => reported.TrySetResult());
+        return reported.Task.WaitAsync(TestLimits.Hang);
+    }
+
+    private async Task<ServiceTraffic?> MeasureAsync(bool isClosed = false) => (await _gateway.Traffic.MeasureTrafficAsync(
+        [new ScaledService { ServiceId = "id-shop", CountsConnections = true, ScalesToZero = true, IsClosed = isClosed }], default))
+        .GetValueOrDefault("id-shop");
+}

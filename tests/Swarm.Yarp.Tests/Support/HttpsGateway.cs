@@ -1,0 +1,140 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using System.Threading.Channels;
+using Google.Protobuf;
+using Grpc.Core;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
+using Swarm.Client;
+using Swarm.Core;
+using Swarm.ServiceDiscovery;
+
+namespace Swarm.Yarp.Tests.Support;
+
+/// <summary>A host with <c>AddSwarmGateway</c>, and the web servers behind it. The test acts as the manager. All names lead to the gateway.</summary>
+internal sealed class HttpsGateway : IAsyncDisposable
+{
+    private readonly TestAuthority _authority = new();
+    private readonly Manager _manager = new();
+    private readonly List<IHost> _hosts = [];
+
+    public HttpsGateway()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<ISwarmEndpoints>(Cluster).AddSingleton(new SwarmClient(_manager));
+        builder.Services.AddSwarmGateway(new IPEndPoint(IPAddress.Loopback, HttpPort), new IPEndPoint(IPAddress.Loopback, HttpsPort));
+        _hosts.Add(builder.Build());
+        Http = CreateClient();
+    }
+
+    public int HttpPort { get; } = TestPorts.Take();
+
+    public int HttpsPort { get; } = TestPorts.Take();
+
+    public FakeCluster Cluster { get; } = new();
+
+    public HttpClient Http { get; }
+
+    public ITrafficSource Traffic => _hosts[0].Services.GetRequiredService<ITrafficSource>();
+
+    /// <summary>Gets the thumbprint of the certificate in the last handshake of any client.</summary>
+    public string LastCertificate { get; private set; } = "";
+
+    public Task StartAsync() => _hosts[0].StartAsync();
+
+    /// <summary>Creates a client with its own connections.</summary>
+    public HttpClient CreateClient()
+    {
+        var policy = new X509ChainPolicy { TrustMode = X509ChainTrustMode.CustomRootTrust, RevocationMode = X509RevocationMode.NoCheck };
+        policy.CustomTrustStore.Add(_authority.Certificate);
+        var handler = new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false, ConnectCallback = ConnectAsync };
+        (handler.SslOptions.CertificateChainPolicy, handler.SslOptions.AllowTlsResume) = (policy, false);
+        handler.SslOptions.RemoteCertificateValidationCallback = (_, certificate, _, errors) =>
+        {
+            LastCertificate = certificate!.GetCertHashString();
+            return errors == System.Net.Security.SslPolicyErrors.None;
+        };
+        return new HttpClient(handler) { Timeout = TestLimits.Hang, DefaultRequestVersion = HttpVersion.Version20 };
+    }
+
+    /// <summary>Sends a host name with a new certificate, or without one. Returns the thumbprint of the certificate.</summary>
+    public string SendHost(string host, HostStatus.Types.Source source = HostStatus.Types.Source.Automatic, bool hasCertificate = true)
+    {
+        using X509Certificate2 certificate = _authority.Issue(host);
+        string pem = hasCertificate ? $"{certificate.ExportCertificatePem()}\n{certificate.GetECDsaPrivateKey()!.ExportPkcs8PrivateKeyPem()}" : "";
+        var changed = new GatewayHost { Host = host, Source = source, Pem = ByteString.CopyFromUtf8(pem) };
+        _manager.Messages.Writer.TryWrite(new HostChanges { Changed = { changed }, IsComplete = true, AccountThumbprint = "account" });
+        return certificate.Thumbprint;
+    }
+
+    /// <summary>Ends the stream of certificates, and rejects all further calls.</summary>
+    public void LoseManager() => _manager.Messages.Writer.Complete(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
+
+    public async Task<SwarmEndpoint> AddServerAsync(RequestDelegate handle, HttpProtocols protocols = HttpProtocols.Http1, int port = 0)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => listen.Protocols = protocols));
+        WebApplication app = builder.Build();
+        app.UseWebSockets().Run(handle);
+        _hosts.Add(app);
+        await app.StartAsync();
+        return new SwarmEndpoint($"task-{_hosts.Count}", "127.0.0.1", new Uri(app.Urls.Single()).Port);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        Http.Dispose();
+        foreach (IHost host in _hosts)
+        {
+            await ((IAsyncDisposable)host).DisposeAsync();
+        }
+
+        Cluster.Dispose();
+        _authority.Dispose();
+    }
+
+    private async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(IPAddress.Loopback, context.DnsEndPoint.Port == 443 ? HttpsPort : HttpPort, cancellationToken);
+        return new NetworkStream(socket, ownsSocket: true);
+    }
+
+    private sealed class Manager : CallInvoker, IAsyncStreamReader<HostChanges>
+    {
+        public Channel<HostChanges> Messages { get; } = Channel.CreateUnbounded<HostChanges>();
+
+        public HostChanges Current { get; private set; } = new();
+
+        public async Task<bool> MoveNext(CancellationToken cancellationToken)
+        {
+            Current = await Messages.Reader.ReadAsync(cancellationToken);
+            return true;
+        }
+
+        public override AsyncServerStreamingCall<TOut> AsyncServerStreamingCall<TIn, TOut>(
+            Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
+            new((IAsyncStreamReader<TOut>)(object)this, Task.FromResult(Metadata.Empty), static () => default, static () => [], static () => { });
+
+        public override TOut BlockingUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
+            throw new InvalidOperationException(method.Name);
+
+        public override AsyncUnaryCall<TOut> AsyncUnaryCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options, TIn request) =>
+            throw new InvalidOperationException(method.Name);
+
+        public override AsyncClientStreamingCall<TIn, TOut> AsyncClientStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options) =>
+            throw new InvalidOperationException(method.Name);
+
+        public override AsyncDuplexStreamingCall<TIn, TOut> AsyncDuplexStreamingCall<TIn, TOut>(Method<TIn, TOut> method, string? host, CallOptions options) =>
+            throw new InvalidOperationException(method.Name);
+    }
+}
