@@ -64,6 +64,24 @@ public sealed class HttpsTests
     }
 
     [Fact]
+    public async Task Request_ServiceHasScaledToZero_StartsATask()
+    {
+        await using TestCluster cluster = await TestCluster.StartAsync(workers: 0, _ =>
+        [
+            "--executor", "process", "--process-user", Environment.UserName, "--gateway",
+            "--gateway-http", $"{First}:{_http}", "--gateway-https", $"{First}:{_https}",
+        ]);
+        (await cluster.CtlAsync(
+            "service", "create", "--name", "shop", "--runtime", "process", "--command", Tool.Replica, "--running-when-listening",
+            "--host", Host, "--replicas", "0..2", "--scale-on", "connections=10", "--label", "swarm.scale.window=1s")).Succeeded();
+        using var http = new HttpClient { DefaultRequestHeaders = { Host = Host }, Timeout = TestLimits.Hang };
+        await cluster.WaitUntilAsync("the service responds", async () => (await http.GetAsync($"http://{First}:{_http}/")).IsSuccessStatusCode);
+        await cluster.WaitForReplicasAsync("shop", "0/0");
+
+        Assert.StartsWith("service shop\n", await http.GetStringAsync($"http://{First}:{_http}/"), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Example_OfThePage_ServesWorkOfTheProgram()
     {
         DirectoryInfo home = Directory.CreateTempSubdirectory("swarm-https-");
