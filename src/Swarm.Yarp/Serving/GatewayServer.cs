@@ -125,9 +125,8 @@ internal sealed class GatewayServer(
 
         // Clients must not be able to claim another address, so all these headers replace the headers of the client.
         services.AddReverseProxy().LoadFromSwarm().AddTransforms(static route => route
-            .AddXForwarded()
             .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
-            .AddXForwardedFor("X-Real-IP"));
+            .AddXForwardedFor().AddXForwardedHost().AddXForwardedProto().AddXForwardedFor("X-Real-IP"));
 
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();
