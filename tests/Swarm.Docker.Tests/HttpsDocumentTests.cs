@@ -34,7 +34,7 @@ public sealed class HttpsDocumentTests : IDisposable
                 .ExitCode == 0 && (await Swarmctl.RunAsync(environment["SWARM_SOCKET"], "node", "inspect", "node-1")).ExitCode == 0,
             () => Task.FromResult(node.Output));
         await File.WriteAllTextAsync(
-            Path.Combine(_directory, ".curlrc"), $"noproxy = *\nconnect-to = ::{Address}:\ncacert = {pebble.IssuingRoot}\nfail\nsilent\nshow-error\n");
+            Path.Combine(_directory, ".curlrc"), $"noproxy = *\nconnect-to = \"::{Address}:\"\ncacert = {pebble.IssuingRoot}\nfail\nsilent\nshow-error\n");
 
         ToolResult result = await RunAsync(DocumentedPage.CreateScript(
             "docs/https.md",
