@@ -10,7 +10,10 @@ public sealed class MeshTourTests
     public async Task Tour_OfThreeHostsOnce_NamesAndPortsWork_AndNoRequestFailsDuringTheUpdate()
     {
         // Other tests run at the same time. So the load is lower than in the demonstration, and responses can take longer.
-        var environment = new Dictionary<string, string> { ["SWARM_MESH_RATE"] = "50", ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}" };
+        var environment = new Dictionary<string, string>
+        {
+            ["SWARM_MESH_RATE"] = "50", ["SWARM_MESH_REPLICAS"] = "7", ["SWARM_MESH_LIMIT"] = $"{TestLimits.HangSeconds}",
+        };
 
         ToolResult tour = await Tool.RunLongProgramAsync(
             Path.Combine(Tool.Root, "run.sh"), environment, "--mesh", "--once", "--no-compile");
@@ -18,7 +21,9 @@ public sealed class MeshTourTests
         Assert.True(tour.ExitCode == 0, tour.Output + tour.Error);
         Assert.Contains("All steps succeeded", tour.Output, StringComparison.Ordinal);
         Assert.Contains("web has the address 10.", tour.Output, StringComparison.Ordinal);
+        Assert.Equal(3 * 6, tour.Output.Split(" saw 198.18.0.254").Length - 1);
         Assert.Contains("No problems found.", tour.Output, StringComparison.Ordinal);
         Assert.Matches(@"[1-9]\d* requests, 0 failed", tour.Output);
+        Assert.Matches(@"The load returns.*\n +[1-9]\d* requests, 0 failed", tour.Output);
     }
 }

@@ -7,9 +7,13 @@ using Swarm.Manager;
 namespace Swarm.Client.Tests.Swarmctl;
 
 /// <summary>Tests the commands for services that scale by themselves, with a manager.</summary>
-public sealed class ScalingCommandTests
+public sealed class ScalingCommandTests : IDisposable
 {
-    private const string Create = "service create --name web --runtime process --command /bin/web ";
+    private const string Create = "service create --name web --image nginx --no-resolve-image ";
+
+    private readonly string _directory = Directory.CreateTempSubdirectory("swarm-scaling-").FullName;
+
+    public void Dispose() => Directory.Delete(_directory, recursive: true);
 
     [Theory]
     [InlineData("--replicas 5..2", "the minimum of 5 replicas is above the maximum of 2")]
@@ -24,6 +28,8 @@ public sealed class ScalingCommandTests
     [InlineData("--replicas 1..2 --mode global", "only a replicated service")]
     [InlineData("--replicas 0..2", "nothing can start the service")]
     [InlineData("--replicas 0..2 --publish published=80,target=80,mode=host", "cannot count the connections")]
+    [InlineData("--replicas 0..2 --publish 8080:80,local=true", "local=true cannot start the service")]
+    [InlineData("--replicas 1..2 --scale-on connections=10 --endpoint-mode dnsrr", "count only connections to a published port")]
     [InlineData("--scale-on cpu=70%", "--scale-on needs a range")]
     public async Task Create_InvalidSettings_SaysWhatToDo(string flags, string error)
     {
@@ -56,14 +62,14 @@ public sealed class ScalingCommandTests
     {
         const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";
         await using TestManager manager = await TestManager.StartAsync();
-        manager.Input = Compose;
-        (await CtlAsync(manager, "stack deploy -c - st")).Succeeded();
+        string path = Path.Combine(_directory, "compose.yml");
+        await File.WriteAllTextAsync(path, Compose);
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
         await DecideAsync(manager, 3, 7);
 
-        manager.Input = Compose;
-        Assert.Equal("Stack st has not changed\n", (await CtlAsync(manager, "stack deploy -c - st")).Output);
-        manager.Input = Compose.Replace("nginx:1", "nginx:2", StringComparison.Ordinal);
-        (await CtlAsync(manager, "stack deploy -c - st")).Succeeded();
+        Assert.Equal("Stack st has not changed\n", (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Output);
+        await File.WriteAllTextAsync(path, Compose.Replace("nginx:1", "nginx:2", StringComparison.Ordinal));
+        (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
 
         Assert.Equal(("nginx:2", 7UL), (Web(manager).Spec.Task.Container.Image, Web(manager).Spec.Replicated.Replicas));
     }

@@ -32,6 +32,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
     // The headers of a packet in the tunnel: Ethernet, IPv4, UDP and VXLAN.
     private const int TunnelHeaders = 50;
     private const int MaxNameLength = 200;
+    private const int MaxIdLength = 50;
     private const int MinMtu = 1280;
     private const int MaxMtu = 65485;
 
@@ -108,6 +109,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         IReadOnlyList<IPAddress> balancer = claims.Claim("balancer", Balancer);
         AddTasks(claims);
         IReadOnlyList<OverlayService> services = CreateServices(claims);
+        int taskPeers = _peers.Count;
         foreach ((NetworkHost host, NetworkAddresses at) in OtherBalancers)
         {
             AddPeer(host.Id, claims.Claim($"node {host.Id}", Parse(at.Addresses)));
@@ -126,6 +128,7 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             Peers = _peers,
             Services = services,
             Names = CreateNames(services),
+            KeptAddresses = IsIngress && !IsInternal ? CreateKeptAddresses(_peers.Skip(taskPeers)) : null,
 
             // All services with published ports share this network. But a service must find only those that join one of its own networks.
             HasNames = !IsIngress,
@@ -193,6 +196,9 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
 
             // A service can be removed and created again with the same name. For a moment, both can exist.
             string name = IsDnsName(service.Name) && names.Add(service.Name) ? service.Name : service.Id;
+
+            // The id becomes a part of rules.
+            bool isOnDemand = service.ScalesToZero && service.Id.Length is > 0 and <= MaxIdLength && service.Id.All(char.IsAsciiLetterOrDigit);
             services.Add(new OverlayService(
                 name,
                 claims.Claim($"service {service.Id}", Parse(at.Addresses)),
@@ -200,6 +206,9 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
             {
                 Aliases = [.. at.Aliases.Where(IsDnsName).Distinct(StringComparer.OrdinalIgnoreCase)],
                 Group = service.Stack,
+                Id = service.Id,
+                IsOnDemand = isOnDemand,
+                IsClosed = isOnDemand && settings.ClosedServices.Contains(service.Id),
             });
         }
 
@@ -251,6 +260,19 @@ internal sealed class NetworkMapping(NodeNetwork definition, NodeSettings settin
         }
 
         return names;
+    }
+
+    // Tasks that still start are included, so that their rules exist before they get connections.
+    private KeptAddresses CreateKeptAddresses(IEnumerable<OverlayPeer> balancers)
+    {
+        HashSet<string> published = [.. Services.Where(static s => s.Service.Ports.Count > 0).Select(static s => s.Service.Id)];
+        var tasks = _named.Where(n => published.Contains(n.Task.ServiceId)).ToList();
+        IEnumerable<string> ranges = tasks.SelectMany(static t => t.Task.OtherRanges).Distinct().Order(StringComparer.Ordinal);
+        return new KeptAddresses([.. balancers.Select(static b => OverlayPlan.LinkAddressOf(b.Addresses))])
+        {
+            ExceptTasks = [.. tasks.Where(static t => !t.Task.AcceptsClientAddresses).SelectMany(static t => t.Addresses)],
+            ExceptClients = [.. ranges.Where(static r => IPNetwork.TryParse(r, out _)).Select(static r => IPNetwork.Parse(r))],
+        };
     }
 
     private int GetMtu()
