@@ -91,7 +91,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
             }
             catch (RpcException e)
             {
-                LastError = $"{e.StatusCode}: {e.Status.Detail}";
+                Record(e);
             }
             catch (OperationCanceledException)
             {
@@ -135,6 +135,10 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         }
     }
 
+    // After the first error of a session, the node cancels its other streams. Their errors must not replace the cause.
+    private void Record(RpcException error) =>
+        LastError = error.StatusCode == StatusCode.Cancelled ? LastError : $"{error.StatusCode}: {error.Status.Detail}";
+
     private async Task GuardAsync(Func<Task> work, CancellationTokenSource ended)
     {
         try
@@ -143,7 +147,7 @@ internal sealed class FakeNode(IMailboxFactory host, InMemoryHost network, Certi
         }
         catch (RpcException e)
         {
-            LastError = $"{e.StatusCode}: {e.Status.Detail}";
+            Record(e);
             ended.Cancel();
         }
         catch (OperationCanceledException)

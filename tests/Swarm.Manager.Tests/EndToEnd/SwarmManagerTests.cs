@@ -349,7 +349,7 @@ public sealed class SwarmManagerTests
     {
         var world = new ManagerWorld();
         FakeNode node = world.JoinedNode();
-        world.Until(() => Ready(world, node));
+        world.Until(() => node.LastSession is not null);
         EncryptionKey[] before = [.. node.LastSession!.NetworkBootstrapKeys];
         Assert.Equal(6, before.Length);
 
