@@ -134,7 +134,7 @@ public sealed class ScalingTests
         await using TestCluster cluster = await StartAsync();
         (Balancer first, Balancer second) = (_balancers[0], _balancers[1]);
         (first.Open, second.Open) = (15, 15);
-        await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.port", "80"));
+        await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.path", "/"));
         await RunsAsync(cluster, "web", 3);
 
         (first.Open, second.Open, second.Fails) = (0, 0, true);
