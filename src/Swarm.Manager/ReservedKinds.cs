@@ -8,7 +8,7 @@ using Swarm.Orchestration.Jobs;
 namespace Swarm.Manager.ControlApi;
 
 /// <summary>
-/// The kinds of resources that only the managers write: clients, leases, former root certificates, earlier specs of services, moves of
+/// The kinds of resources that only the managers write: host names, clients, leases, former root certificates, earlier specs of services, moves of
 /// tasks, requested runs of jobs, and decisions of scaling. Users cannot change them with the control API, and backups do not contain them.
 /// </summary>
 internal static class ReservedKinds
@@ -16,7 +16,7 @@ internal static class ReservedKinds
     private static readonly string[] Kinds =
     [
         ClientRecords.Kind, LeaseObjects.Kind, FormerRoots.Kind, ServiceRevisions.Kind, RebalanceRequests.Kind, JobRequests.Kind, ScalingRecords.Kind,
-        ChangeRecords.Kind,
+        ChangeRecords.Kind, HostRecords.Kind,
     ];
 
     /// <summary>Checks whether only the managers write the resources of a kind.</summary>
