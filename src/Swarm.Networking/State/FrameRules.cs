@@ -43,7 +43,8 @@ internal sealed class FrameRules(NetworkNamespace ns, string owner)
         }
         else
         {
-            _nft.Apply(entry.ToTable(owner));
+            // A new client reads which chains exist. The kernel can have removed a chain together with its link.
+            new NftClient(ns).Apply(entry.ToTable(owner));
         }
 
         _isApplied = entry is not null;
