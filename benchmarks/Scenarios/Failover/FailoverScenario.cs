@@ -121,7 +121,8 @@ internal sealed class FailoverScenario(string program, string directory, Cancell
         foreach (IGrouping<string, Round> rounds in all.GroupBy(r => r.Role).OrderBy(g => g.Key))
         {
             Console.WriteLine($"{rounds.Key}, {rounds.Count()} kills, median (max) in s: copies {Summarize(rounds, r => r.Copies)}, "
-                + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, last failed call {Summarize(rounds, r => r.LastFailure)}");
+                + $"leader-only work {Summarize(rounds.Where(r => r.LeaderOnly > 0), r => r.LeaderOnly)}, "
+                + $"last failed call {Summarize(rounds, r => r.LastFailure)}");
         }
     }
 

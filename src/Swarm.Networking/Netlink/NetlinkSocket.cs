@@ -114,7 +114,7 @@ internal sealed class NetlinkSocket : IDisposable
         return failures.Count == 0 ? isComplete : throw new NetlinkException(failures[0].Errno, operation, "", failures[0].Detail);
     }
 
-    /// <summary>Converts this socket to one that can wait for events of the kernel without a thread. Do not use this object afterwards.</summary>
+    /// <summary>Converts this socket, so that it can wait for events of the kernel without a thread. Do not use this object afterwards.</summary>
     public Socket Detach()
     {
         var handle = new SafeSocketHandle(_socket.DangerousGetHandle(), ownsHandle: true);
