@@ -7,6 +7,7 @@ using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Client;
 using Swarm.Core;
+using Swarm.Hosting;
 using Swarm.Manager;
 using Swarm.Runtime;
 using Swarm.Specs;
@@ -155,6 +156,78 @@ public sealed class ScalingTests
         await cluster.AdvanceAsync(TimeSpan.FromSeconds(0.5));
         Assert.Equal((1UL, "a client is waiting"), (Scaling(cluster).Replicas, Status(cluster.State, "web").Decisions[^1].Reason));
         Assert.False(first.IsClosed || second.IsClosed);
+
+        await RunsAsync(cluster, "web", 0);
+        second.Fails = true;
+        second.Wait();
+        await cluster.AdvanceAsync(TimeSpan.FromSeconds(0.5));
+        Assert.Equal(1UL, Scaling(cluster).Replicas);
+    }
+
+    [Fact]
+    public async Task DownNode_CountsAsAClient_ForALimitedTime()
+    {
+        await using TestCluster cluster = await StartAsync();
+        string worker = cluster.Nodes[1].Id;
+        await cluster.KillAsync(cluster.Nodes[1]);
+        await cluster.WaitUntilAsync("the worker is down", s => s.Get<Node>(worker)!.Status.State == NodeStatus.Types.State.Down);
+        Service web = await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.port", "80"));
+        await cluster.AdvanceAsync(3 * Window);
+        Assert.Equal(1UL, Scaling(cluster).Replicas);
+
+        foreach ((ulong open, int minutes) in ((ulong, int)[])[(0, 5), (1, 60)])
+        {
+            (var table, DateTimeOffset start) = (new LoadTable(), DateTimeOffset.UnixEpoch);
+            table.Add(worker, new() { Traffic = new() { OpenConnections = open } }, web.Spec, ScalingSettings.Find(web.Spec)!, cluster.State, start);
+            Assert.Equal([true, true, false], ((int[])[0, minutes - 1, minutes]).Select(m => table.HasLostClients(cluster.State, start.AddMinutes(m))));
+        }
+
+        await cluster.Client.Nodes.RemoveAsync(worker);
+        await RunsAsync(cluster, "web", 0);
+    }
+
+    [Fact]
+    public async Task Worker_DoesNotReceiveUrls_AndCannotForgeTheLoadOfOtherServices()
+    {
+        await using TestCluster cluster = await StartAsync();
+        (string manager, string worker) = (cluster.Leader.Id, cluster.Nodes[1].Id);
+        ServiceSpec program = Web().Build(), declared = Get(cluster.State, "mailer").Spec;
+        ServiceSpec url = ServiceBuilder.From(declared.Clone()).Label(ScalingSettings.PageLabel, "http://queue/?token").Build();
+
+        Assert.Equal((0.0, 900.0, 0.0, 900.0), (Total(worker, program), Total(worker, declared), Total(worker, url), Total(manager, url)));
+        Assert.Equal(("", "http://queue/?token"), (Page(worker), Page(manager)));
+
+        double Total(string node, ServiceSpec spec)
+        {
+            (var table, ScalingSettings settings) = (new LoadTable(), ScalingSettings.Find(spec)!);
+            var load = new ServiceLoad { Traffic = new() { IsClientWaiting = true }, Values = { new LoadValue { Source = "metric=mailer", Value = 900 } } };
+            Assert.Equal(new ServiceTraffic(), table.Add(node, load, spec, settings, cluster.State, default));
+            return table.Read(settings.Targets[0], settings, [], 0).Load.Sum;
+        }
+
+        string Page(string node)
+        {
+            var core = new NodeRequestsCore(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
+            core.StartLeading(cluster.State, default);
+            core.SetScaledServices(new() { Services = { new ScaledService { MetricsPage = "http://queue/?token" } } });
+            core.Follow(1, node, default);
+            return core.Outputs.Take().OfType<ReactorOutput.Send<NodeRequest>>().Single().Message.ScaledServices.Services[0].MetricsPage;
+        }
+    }
+
+    [Fact]
+    public void NewVersionOfAProgram_KeepsTheNumberOfAPerson_UntilItChangesItsRange()
+    {
+        ServiceSpec stored = Declare("1.0.0", 10).CreateSpec(default);
+        stored = ServiceBuilder.From(DeployedReplicas.Deploy(stored, null)).Replicas(5).Build();
+
+        Declare("2.0.0", 10).ApplyTo(stored);
+        Assert.True(stored.Replicated.Replicas == 5 && ScaledReplicas.FindRange(stored) is null);
+        Declare("3.0.0", 11).ApplyTo(stored);
+        Assert.Equal((1, 11), ScaledReplicas.FindRange(stored));
+
+        static ServiceDeclaration Declare(string version, int max) =>
+            new(Web().Replicas(1, max).Build(), ProgramVersion.TryParse(version, out ProgramVersion? parsed) ? parsed : throw new FormatException());
     }
 
     private static ServiceBuilder Web() =>
@@ -222,9 +295,10 @@ public sealed class ScalingTests
 
         public Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
         {
-            IsClosed = Fails ? throw new IOException("the kernel does not respond") : services.Any(static s => s.IsClosed);
-            WasClosed |= IsClosed;
             bool isWaiting = Interlocked.Exchange(ref _waiting, 0) == 1;
+            string[] waiting = [.. services.Where(_ => isWaiting).Select(static s => s.ServiceId)];
+            IsClosed = Fails ? throw new UncountedClientsException(waiting, new IOException("no response")) : services.Any(static s => s.IsClosed);
+            WasClosed |= IsClosed;
             var traffic = new ServiceTraffic { OpenConnections = IsClosed ? OpenWhenClosed : Open, IsClientWaiting = isWaiting };
             return Task.FromResult<IReadOnlyDictionary<string, ServiceTraffic>>(services.ToDictionary(static s => s.ServiceId, _ => traffic));
         }

@@ -21,5 +21,15 @@ internal interface ITrafficSource
     /// <param name="services">All services with <see cref="ScaledService.CountsConnections"/>. Do not change them.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>The clients by service id. A missing service has no clients here. Throw an exception if the numbers are not known.</returns>
+    /// <exception cref="UncountedClientsException">The numbers are not known, but the source knows which clients wait.</exception>
     Task<IReadOnlyDictionary<string, ServiceTraffic>> MeasureTrafficAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken);
+}
+
+/// <summary>A source cannot count its clients. The clients that wait still start their services.</summary>
+/// <param name="waiting">The ids of the services for which a client waits.</param>
+/// <param name="cause">The reason why the numbers are not known.</param>
+internal sealed class UncountedClientsException(IReadOnlyCollection<string> waiting, Exception cause) : IOException(cause.Message, cause)
+{
+    /// <summary>Gets the ids of the services for which a client waits.</summary>
+    public IReadOnlyCollection<string> Waiting => waiting;
 }

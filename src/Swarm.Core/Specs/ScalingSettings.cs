@@ -37,6 +37,10 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
     /// <summary>Gets whether an address means a page of each task, such as ":9090/metrics" or "/metrics".</summary>
     public static bool IsPageInTasks(string address) => address is [':' or '/', ..];
 
+    /// <summary>Gets whether gateways send clients to a service.</summary>
+    public static bool HasGateway(ServiceSpec spec) =>
+        spec.Annotations.Labels.Keys.Any(static label => label.StartsWith(GatewayLabelPrefix, StringComparison.Ordinal));
+
     /// <summary>Gets the settings of a service.</summary>
     /// <returns>The settings. Null if the service does not scale, or if an older manager has accepted invalid labels.</returns>
     public static ScalingSettings? Find(ServiceSpec? spec)
@@ -72,8 +76,10 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
     }
 
     /// <summary>Validates the labels of a service, and checks that the service can scale with them.</summary>
+    /// <param name="spec">The spec.</param>
+    /// <param name="isOverlay">Gets whether a network of the spec is an overlay network. Null if the networks are not known.</param>
     /// <exception cref="SwarmException">InvalidArgument: the message says what to change.</exception>
-    public static void Validate(ServiceSpec spec)
+    public static void Validate(ServiceSpec spec, Func<string, bool>? isOverlay = null)
     {
         if (Parse(spec) is not { } settings)
         {
@@ -91,12 +97,13 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
             "a share of memory needs a reservation or a limit of memory: add one, or use a size such as memory=512m");
 
         // Otherwise the service would stop while it has clients, or would never start again.
-        bool hasAddress = spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Count > 0);
+        bool hasAddress = spec.Endpoint?.Mode != EndpointSpec.Types.ResolutionMode.Dnsrr
+            && (spec.Endpoint?.Ports.Count > 0 || spec.Task?.Networks.Any(n => isOverlay?.Invoke(n.Target) != false) == true);
         bool hasTotal = !settings.HasPageInTasks && settings.Targets.Any(static t => t.Metric is not null);
-        bool hasGateway = spec.Annotations.Labels.Keys.Any(static label => label.StartsWith(GatewayLabelPrefix, StringComparison.Ordinal));
+        bool hasGateway = HasGateway(spec);
         LabelValues.Require(
             settings.Min > 0 || hasAddress || hasTotal || hasGateway,
-            "nothing can start the service after it has scaled to 0: publish a port, add a network with a virtual address, or use a minimum of 1");
+            "nothing can start the service after it has scaled to 0: publish a port, add an overlay network with a virtual address, or use a minimum of 1");
         LabelValues.Require(
             !settings.CountsConnections || spec.Endpoint?.Ports.Any(static p => p.PublishMode == PortConfig.Types.PublishMode.Host) != true,
             "nodes cannot count the connections to a port with the mode host: use the mode ingress, or a minimum of 1 and another target");
@@ -118,7 +125,21 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
 
     private static ScalingTarget[] ParseTargets(string text)
     {
-        ScalingTarget[] targets = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ScalingTarget.Parse)];
+        // The commas between the labels of a metric do not end a target.
+        List<string> parts = [];
+        foreach (string part in text.Split(',', StringSplitOptions.TrimEntries))
+        {
+            if (parts is [.., var last] && last.LastIndexOf('{') > last.LastIndexOf('}'))
+            {
+                parts[^1] = $"{last},{part}";
+            }
+            else
+            {
+                parts.Add(part);
+            }
+        }
+
+        ScalingTarget[] targets = [.. parts.Select(ScalingTarget.Parse)];
         LabelValues.Require(targets.Length <= MaxTargets, $"the service scales on {targets.Length} targets: use at most {MaxTargets}");
         LabelValues.Require(
             targets.DistinctBy(static t => t.Source).Count() == targets.Length, $"the targets \"{text}\" name a source twice: keep one of them");
@@ -154,7 +175,7 @@ internal sealed record ScalingTarget(string Source, double Value, bool IsPercent
             (Cpu or Memory, true) => ParseNumber(number[..^1]),
             (Memory, false) => ParseBytes(number),
             (Connections, false) => ParseNumber(number),
-            (_, false) when isMetric && end > 0 && IsName(source[MetricPrefix.Length..]) => ParseNumber(number),
+            (_, false) when isMetric && end > 0 && IsMetric(source[MetricPrefix.Length..]) => ParseNumber(number),
             _ => null,
         };
         LabelValues.Require(
@@ -162,6 +183,11 @@ internal sealed record ScalingTarget(string Source, double Value, bool IsPercent
         LabelValues.Require(value > 0, $"the target of \"{text}\" is 0: use the value above 0 that each task should have");
         return new ScalingTarget(source, value.GetValueOrDefault(), isPercent);
     }
+
+    // A name, or a name with labels: jobs{queue="mail",host="a"}
+    private static bool IsMetric(string text) => text.Split('{') is [var name, [.. var labels, '}']]
+        ? IsName(name) && labels.Length <= 500 && labels.Split(',').All(static l => l.Split('"') is [[.. var key, '='], [_, ..], ""] && IsName(key))
+        : IsName(text);
 
     private static bool IsName(string name) =>
         name.Length is > 0 and <= 200 && name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '_' or ':' or '.' or '-');

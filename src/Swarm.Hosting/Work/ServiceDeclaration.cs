@@ -16,7 +16,7 @@ internal sealed class ServiceDeclaration
     /// The label of a declared service. It contains the version and a digest of the declared spec. So a manager recognizes a changed
     /// declaration, even if an operator has changed the service.
     /// </summary>
-    public const string Label = "swarm.ext.v1.declaration";
+    public const string Label = DeployedReplicas.DeclarationLabel;
 
     /// <summary>
     /// The label with the start time of the program that wrote the service, in milliseconds since 1970. It exists only where versions do not
@@ -112,12 +112,13 @@ internal sealed class ServiceDeclaration
 
         // This counter shows how often an operator has forced a run. Another value would start a run.
         TaskSpec task = JobRuns.IsJob(Spec) ? Spec.Task.WithForceUpdate(stored.Task.ForceUpdate) : Spec.Task;
-        (stored.Annotations, stored.Task, stored.Endpoint) = (CreateSpec(start).Annotations, task, Spec.Endpoint);
+        ServiceSpec deployed = DeployedReplicas.Deploy(CreateSpec(start), stored);
+        (stored.Annotations, stored.Task, stored.Endpoint) = (deployed.Annotations, task, Spec.Endpoint);
         (stored.Update, stored.Rollback) = (Spec.Update, Spec.Rollback);
         switch (Spec.ModeCase)
         {
             case ServiceSpec.ModeOneofCase.Replicated:
-                stored.Replicated = Spec.Replicated;
+                stored.Replicated = deployed.Replicated;
                 break;
             case ServiceSpec.ModeOneofCase.Global:
                 stored.Global = Spec.Global;

@@ -16,7 +16,7 @@ internal static class ServiceCommands
     public static string Create(IStoreTransaction tx, ServiceSpec spec)
     {
         RequestedObjects.RequireFreeName<Service>(tx, spec.Annotations.Name);
-        ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(spec, stored: null), serviceId: "");
+        ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(DeployedReplicas.Deploy(spec, stored: null), stored: null), serviceId: "");
         string id = tx.Ids.NewId();
         var service = new Service { Id = id, Spec = resolved, SpecVersion = new ObjectVersion { Index = tx.EntryIndex } };
         if (service.IsJob())
@@ -37,6 +37,7 @@ internal static class ServiceCommands
         ControlRules.ServiceRename.Require(
             string.Equals(spec.Annotations.Name, stored.Spec.Annotations.Name, StringComparison.Ordinal));
         ControlRules.ServiceModeFixed.Require(spec.ModeCase == stored.Spec.ModeCase);
+        spec = DeployedReplicas.Update(spec, stored.Spec, () => RevisionHistory.Read(tx, stored).Select(static r => r.Spec));
         ServiceSpec resolved = ServiceReferences.Check(tx, ScaledReplicas.Resolve(spec, stored.Spec), stored.Id).Clone();
         SpecForm.Keep(resolved, stored.Spec);
 #pragma warning disable CS0612 // The field is deprecated on the wire, and this is the rule about it.

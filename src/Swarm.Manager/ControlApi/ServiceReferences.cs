@@ -24,6 +24,11 @@ internal static class ServiceReferences
         PortChecks.RequireAvailable(state, resolved, serviceId);
         Data(state, resolved);
         Order(state, resolved);
+        if (ScaledReplicas.FindRange(resolved) is not null)
+        {
+            ScalingSettings.Validate(resolved, id => state.Get<Network>(id)?.IsNodeLocal() == false);
+        }
+
         return resolved;
     }
 

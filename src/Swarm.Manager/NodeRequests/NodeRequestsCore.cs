@@ -22,6 +22,7 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     private readonly SortedDictionary<string, ExecCall> _execs = new(StringComparer.Ordinal);
     private IStoreReader? _view;
     private ScaledServices? _scaled;
+    private ScaledServices? _scaledForWorkers;
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Task, ObjectKind.Node];
 
@@ -67,7 +68,17 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
         _view = null;
     }
 
-    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now) => _view = _view is null ? null : view;
+    public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
+    {
+        _view = _view is null ? null : view;
+        foreach (StoreChange change in changes)
+        {
+            if (change is { Old: Node before, New: Node after } && before.Role != after.Role && _nodes.TryGetValue(after.Id, out RequestedNode? node))
+            {
+                Flush(node);
+            }
+        }
+    }
 
     /// <summary>A node opened its stream. Closes an older stream of the same node.</summary>
     public void Follow(long stream, string nodeId, DateTimeOffset now, bool hasScaledServices = false)
@@ -101,7 +112,18 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     /// <param name="list">The list. Null if it is not known. Then the nodes keep their lists.</param>
     public void SetScaledServices(ScaledServices? list)
     {
-        _scaled = list;
+        (_scaled, _scaledForWorkers) = (list, list?.Clone());
+
+        // Only managers read a URL, and it can contain a token.
+        foreach (ScaledService service in _scaledForWorkers?.Services ?? [])
+        {
+            if (service.MetricsPage.Length > 0 && !ScalingSettings.IsPageInTasks(service.MetricsPage))
+            {
+                service.MetricsPage = "";
+                service.Metrics.Clear();
+            }
+        }
+
         foreach (RequestedNode node in _nodes.Values)
         {
             Flush(node);
@@ -226,12 +248,13 @@ internal sealed partial class NodeRequestsCore(NodeRequestOptions options, IIdGe
     // A node receives one message at a time.
     private void Flush(RequestedNode node)
     {
+        ScaledServices? scaled = _view?.Get<Node>(node.Id)?.Role == NodeRole.Manager ? _scaled : _scaledForWorkers;
         while (!node.Busy)
         {
-            if (_scaled is not null && !_scaled.Equals(node.Scaled))
+            if (scaled is not null && !scaled.Equals(node.Scaled))
             {
-                node.Scaled = _scaled;
-                Send(node, new NodeRequest { ScaledServices = _scaled });
+                node.Scaled = scaled;
+                Send(node, new NodeRequest { ScaledServices = scaled });
             }
             else if (node.IsUsageChanged)
             {

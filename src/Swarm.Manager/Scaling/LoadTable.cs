@@ -3,6 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Orchestration;
 using Swarm.Store;
 
 namespace Swarm.Manager;
@@ -15,21 +16,37 @@ internal sealed class LoadTable
     // Nodes report every 5 s.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(15);
 
+    // The kernel of a DOWN node can still forward connections. But a dead node must not keep a service for ever.
+    private static readonly TimeSpan DownTime = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan DownTimeWithConnections = TimeSpan.FromHours(1);
+
+    private readonly HashSet<string> _nodesWithConnections = new(StringComparer.Ordinal);
+    private Dictionary<string, DateTimeOffset> _downSince = new(StringComparer.Ordinal);
+
     // The key is the source, and the task or the node.
     private readonly SortedDictionary<string, (LoadValue Value, DateTimeOffset At)> _values = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (ServiceTraffic Traffic, ulong Version, DateTimeOffset At)> _traffic = new(StringComparer.Ordinal);
 
-    /// <summary>Stores the report of a node. Ignores sources that the service does not use, and tasks of other nodes.</summary>
-    public void Add(string nodeId, ServiceLoad load, ScalingSettings settings, IStoreReader state, DateTimeOffset now)
+    /// <summary>Stores the report of a node. Ignores sources that the service does not use, and everything that this node cannot know.</summary>
+    /// <returns>The traffic that was accepted, or null.</returns>
+    public ServiceTraffic? Add(string nodeId, ServiceLoad load, ServiceSpec spec, ScalingSettings settings, IStoreReader state, DateTimeOffset now)
     {
-        if (load.Traffic is { } traffic)
+        if (state.Get<Node>(nodeId) is not { } node)
+        {
+            return null;
+        }
+
+        ServiceTraffic? traffic = load.Traffic is null || CanHaveClients(node, spec) ? load.Traffic : new ServiceTraffic();
+        if (traffic is not null)
         {
             _traffic[nodeId] = (traffic, load.TargetsVersion, now);
+            _ = traffic.OpenConnections > 0 ? _nodesWithConnections.Add(nodeId) : _nodesWithConnections.Remove(nodeId);
         }
 
         foreach (LoadValue value in load.Values.Where(v => settings.Targets.Any(t => t.Source == v.Source)))
         {
-            if (value.TaskId.Length == 0 || (state.Get<ClusterTask>(value.TaskId) is { } task && task.NodeId == nodeId && task.ServiceId == load.ServiceId))
+            if (value.TaskId.Length == 0 ? CanKnowTotals(node, load.ServiceId, spec, settings, state)
+                : state.Get<ClusterTask>(value.TaskId) is { } task && task.NodeId == nodeId && task.ServiceId == load.ServiceId)
             {
                 string error = value.Error.Length > 0 ? value.Error[..Math.Min(value.Error.Length, MaxErrorLength)].ReplaceLineEndings(" ")
                     : double.IsFinite(value.Value) && value.Value >= 0 ? ""
@@ -37,6 +54,17 @@ internal sealed class LoadTable
                 _values[$"{value.Source} {(value.TaskId.Length > 0 ? value.TaskId : nodeId)}"] = (value.WithError(error), now);
             }
         }
+
+        return traffic;
+    }
+
+    /// <summary>Gets whether a DOWN node can still have clients of the service. Its time starts with the first call that finds it DOWN.</summary>
+    public bool HasLostClients(IStoreReader state, DateTimeOffset now)
+    {
+        _nodesWithConnections.RemoveWhere(id => state.Get<Node>(id) is null);
+        _downSince = state.All<Node>().Where(static n => n.Status?.State == NodeStatus.Types.State.Down)
+            .ToDictionary(static n => n.Id, n => _downSince.GetValueOrDefault(n.Id, now), StringComparer.Ordinal);
+        return _downSince.Any(down => now - down.Value < (_nodesWithConnections.Contains(down.Key) ? DownTimeWithConnections : DownTime));
     }
 
     /// <summary>Deletes the reports that are too old.</summary>
@@ -90,6 +118,16 @@ internal sealed class LoadTable
 
         return (new SourceLoad(target, sum, measured, running.Count - measured, false), error);
     }
+
+    // Each node can have published ports or a gateway.
+    private static bool CanHaveClients(Node node, ServiceSpec spec) => NetworkUsers.NeedsIngress(spec.Endpoint) || ScalingSettings.HasGateway(spec)
+        || node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id));
+
+    // Only managers read a URL. Without a page, the value comes from the program of the service.
+    private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state) =>
+        node.Role == NodeRole.Manager || (settings.MetricsPage.Length == 0
+            && (node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true
+                || state.TasksByService(serviceId).Any(t => t.NodeId == node.Id && t.DesiredState <= TaskState.Running)));
 
     // Gets the measured amount for a value of 1. During an update, tasks can have different reservations.
     private static double GetUnit(ScalingTarget target, ClusterTask task)

@@ -97,9 +97,9 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         {
             if (_services.TryGetValue(load.ServiceId, out Entry? entry))
             {
-                entry.Loads.Add(nodeId, load, entry.Settings, state, now);
-                entry.WasUsed |= load.Traffic is { WasUsed: true } or { OpenConnections: > 0 } or { IsClientWaiting: true };
-                entry.IsClientWaiting |= load.Traffic?.IsClientWaiting == true;
+                ServiceTraffic? traffic = entry.Loads.Add(nodeId, load, entry.Service.Spec, entry.Settings, state, now);
+                entry.WasUsed |= traffic is { WasUsed: true } or { OpenConnections: > 0 } or { IsClientWaiting: true };
+                entry.IsClientWaiting |= traffic?.IsClientWaiting == true;
                 hasChanged |= StopOrWake(entry, state, now);
             }
         }
@@ -163,7 +163,8 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         }
 
         // A service that is still closed has waited too long for a node.
-        bool isInUse = entry.WasUsed || silent.Length > 0 || running.Length == 0 || entry.IsClosed;
+        bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(state, now))
+            || entry.WasUsed || silent.Length > 0 || running.Length == 0 || entry.IsClosed;
         (int replicas, string reason) = entry.Autoscaler.Decide(settings, current, [.. loads.Select(static l => l.Load)], isInUse, now);
         entry.WasUsed = false;
         entry.SetClosed(replicas == 0 && (current > 0 || entry.IsClosed), now);
@@ -203,7 +204,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             return true;
         }
 
-        if (entry.IsClosed && !entry.Loads.FindSilent(state, entry.TargetsVersion).Any())
+        if (entry.IsClosed && !entry.Loads.FindSilent(state, entry.TargetsVersion).Any() && !entry.Loads.HasLostClients(state, now))
         {
             Scale(entry, 0, $"no clients and no work for {Specs.GoDuration.Format(entry.Settings.Window)}", now);
         }

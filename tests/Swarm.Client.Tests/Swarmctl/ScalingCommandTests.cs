@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -21,6 +22,7 @@ public sealed class ScalingCommandTests : IDisposable
     [InlineData("--replicas 1..2 --scale-on cpu=0%", "the target of \"cpu=0%\" is 0")]
     [InlineData("--replicas 1..2 --scale-on cpu=70", "use cpu=70%")]
     [InlineData("--replicas 1..2 --scale-on metric=queue:NaN", "metric=NAME:50")]
+    [InlineData("--replicas 1..2 --scale-on metric=queue{a!=\"b\"}:5", "metric=NAME:50")]
     [InlineData("--replicas 1..2 --scale-on cpu=5%,cpu=6%", "name a source twice")]
     [InlineData("--replicas 1..2 --scale-on memory=80%", "needs a reservation or a limit")]
     [InlineData("--replicas 1..2 --scale-window 2h", "from 0s to 1h")]
@@ -72,6 +74,62 @@ public sealed class ScalingCommandTests : IDisposable
         (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
 
         Assert.Equal(("nginx:2", 7UL), (Web(manager).Spec.Task.Container.Image, Web(manager).Spec.Replicated.Replicas));
+    }
+
+    [Theory]
+    [InlineData(false, "", "8 2..20", 8, "2..20")]
+    [InlineData(true, "", "8 2..20", 8, "2..20")]
+    [InlineData(false, "swarm.scale.replicas: 2..20", "5", 5, null)]
+    [InlineData(true, "swarm.scale.replicas: 2..20", "5", 5, null)]
+    [InlineData(true, "swarm.scale.replicas: 2..20", "6..9", 6, "6..9")]
+    public async Task Deploy_AfterAPerson_AppliesTheReplicasOnlyIfTheFileChangesThem(bool isRaw, string label, string entered, int replicas, string? range)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        string path = Path.Combine(_directory, "compose.yml");
+        await DeployAsync("nginx:1", 3, label);
+        ServiceSpec sent = Web(manager).Spec.Clone();
+        sent.Annotations.Labels.Remove(DeployedReplicas.Label);
+        sent.Annotations.Labels.Remove(ScaledReplicas.ChosenLabel);
+        foreach (string value in entered.Split(' '))
+        {
+            (await CtlAsync(manager, $"service update st_web --replicas {value}")).Succeeded();
+        }
+
+        foreach (string image in (string[])["nginx:2", "nginx:3"])
+        {
+            // The docker command sends the spec of the file, without the labels of the managers.
+            sent.Task.Container.Image = image;
+            await (isRaw ? manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), sent)))
+                : DeployAsync(image, 3, label));
+            Assert.Equal((image, replicas, range), Read());
+        }
+
+        await DeployAsync("nginx:3", 4, "");
+        Assert.Equal(("nginx:3", 4, (string?)null), Read());
+        Assert.DoesNotContain(DeployedReplicas.Label, Web(manager).Spec.Annotations.Labels.Keys);
+
+        (string, int, string?) Read() => (
+            Web(manager).Spec.Task.Container.Image,
+            (int)Web(manager).Spec.Replicated.Replicas,
+            LabelValues.Find(Web(manager).Spec.Annotations, ScaledReplicas.RangeLabel));
+
+        async Task DeployAsync(string image, int number, string labels)
+        {
+            await File.WriteAllTextAsync(path, $$"""services: { web: { image: "{{image}}", deploy: { replicas: {{number}}, labels: { {{labels}} } } } }""");
+            (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
+        }
+    }
+
+    [Fact]
+    public async Task Create_MinimumZero_NeedsAnOverlayNetwork()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await CtlAsync(manager, "network create --name near --driver bridge")).Succeeded();
+        (await CtlAsync(manager, "network create --name far")).Succeeded();
+
+        (await CtlAsync(manager, Create + "--replicas 0..2 --network near")).FailedWith("nothing can start the service");
+        (await CtlAsync(manager, Create + "--replicas 0..2 --network far --scale-on metric=jobs{queue=\"a:b\",host=\"/\"}:5,cpu=9%")).Succeeded();
+        Assert.Equal(["metric=jobs{queue=\"a:b\",host=\"/\"}", "cpu"], ScalingSettings.Find(Web(manager).Spec)!.Targets.Select(static t => t.Source));
     }
 
     private static Task<CtlResult> CtlAsync(TestManager manager, string line) => manager.CtlAsync(line.Split(' '));

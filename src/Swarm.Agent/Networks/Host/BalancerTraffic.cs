@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Networking.Firewall;
 using Swarm.Networking.Overlays;
 
@@ -26,8 +27,21 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
 
     /// <summary>Closes and opens services, and then counts their clients.</summary>
     /// <returns>The clients by service id.</returns>
-    /// <exception cref="IOException">The numbers are not known.</exception>
+    /// <exception cref="UncountedClientsException">The numbers are not known.</exception>
     public async Task<Dictionary<string, ServiceTraffic>> MeasureAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return Describe(services, await CountAsync(services, cancellationToken));
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The kernel still drops the packets of waiting clients.
+            throw new UncountedClientsException([.. Describe(services, []).Where(static s => s.Value.IsClientWaiting).Select(static s => s.Key)], e);
+        }
+    }
+
+    private async Task<Dictionary<string, long>> CountAsync(IReadOnlyList<ScaledService> services, CancellationToken cancellationToken)
     {
         HashSet<string> closed = [.. services.Where(static s => s.IsClosed).Select(static s => s.ServiceId)];
         state.SetClosed(closed);
@@ -48,7 +62,11 @@ internal sealed class BalancerTraffic(NodeState state, KernelWorker worker, Host
         }
 
         HashSet<string> ids = [.. services.Select(static s => s.ServiceId)];
-        Dictionary<string, long> open = await Task.Run(() => networking.CountConnections(ids), cancellationToken);
+        return await Task.Run(() => networking.CountConnections(ids), cancellationToken);
+    }
+
+    private Dictionary<string, ServiceTraffic> Describe(IReadOnlyList<ScaledService> services, Dictionary<string, long> open)
+    {
         Dictionary<string, bool> noticed = networking.Clients.Take();
         _waiting = _waiting.Where(w => !noticed.ContainsKey(w.Key) && time.GetElapsedTime(w.Value) < MaxPause)
             .Concat(noticed.Where(static n => n.Value).Select(n => KeyValuePair.Create(n.Key, time.GetTimestamp())))

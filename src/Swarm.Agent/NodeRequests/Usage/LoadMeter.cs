@@ -103,7 +103,8 @@ internal sealed class LoadMeter(
 
     private async Task ReadPageAsync(ScaledService service, TaskRunner? task, ServiceLoad load, Dictionary<string, (double Value, DateTimeOffset At)> before)
     {
-        string page = "", error = "";
+        // The query can contain a token, and errors reach the log.
+        string page = "", error = "", address = service.MetricsPage.Split('?')[0];
         try
         {
             using var limit = new CancellationTokenSource(ReadTimeout, time);
@@ -111,7 +112,7 @@ internal sealed class LoadMeter(
         }
         catch (Exception e)
         {
-            error = $"the page {service.MetricsPage} failed: {Describe(e)}";
+            error = $"the page {address} failed: {Describe(e)}";
         }
 
         foreach (string name in service.Metrics)
@@ -121,7 +122,7 @@ internal sealed class LoadMeter(
             value.Value = found ?? 0;
             if (found is null)
             {
-                value.Error = error.Length > 0 ? error : $"the page {service.MetricsPage} does not contain it";
+                value.Error = error.Length > 0 ? error : $"the page {address} does not contain it";
             }
             else if (isCounter)
             {

@@ -124,6 +124,8 @@ internal sealed partial class LoadReporter(
             {
                 // The other sources still need the list, and their waiting clients still need a task.
                 _isTrafficKnown = false;
+                IReadOnlyCollection<string> waiting = (e as UncountedClientsException)?.Waiting ?? [];
+                loads.ForEach(load => load.Traffic.IsClientWaiting |= waiting.Contains(load.ServiceId));
                 LogNotCounted(logger, ErrorText.Of(e));
             }
         }
@@ -174,6 +176,7 @@ internal sealed partial class LoadReporter(
         {
             // An older manager would never open a closed service again.
             SetServices([]);
+            LogManagerTooOld(logger);
         }
         catch (Exception e)
         {
@@ -190,4 +193,8 @@ internal sealed partial class LoadReporter(
     [LoggerMessage(EventId = 146, EventName = "ClientsNotCounted", Level = LogLevel.Warning,
         Message = "Cannot count the clients of the services that scale, so these services keep their tasks: {Reason}")]
     private static partial void LogNotCounted(ILogger logger, string reason);
+
+    [LoggerMessage(EventId = 147, EventName = "ScalingNotSupported", Level = LogLevel.Warning,
+        Message = "The manager of this node is too old for scaling. So clients of this node cannot start a service that has scaled to 0. Upgrade all managers")]
+    private static partial void LogManagerTooOld(ILogger logger);
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Globalization;
+using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Objects;
 using Swarm.Networking;
@@ -11,13 +12,16 @@ internal static class MetricsPage
 {
     private const int MaxBytes = 4 << 20;
 
+    // Clouds give the credentials of a machine to everybody who asks at these addresses. The last is that of Amazon EC2 for IPv6.
+    private static readonly IPNetwork[] Forbidden = [IPNetwork.Parse("169.254.0.0/16"), IPNetwork.Parse("fe80::/10"), IPNetwork.Parse("fd00:ec2::254/128")];
+
     /// <summary>Downloads a page.</summary>
     /// <param name="address">A URL. For a task: ":PORT/PATH", or "/PATH" for the first port that the task has reported.</param>
     /// <param name="task">The status of the task that serves the page. Null for a URL.</param>
     /// <param name="cancellationToken">Cancels the download.</param>
     public static async Task<string> ReadAsync(string address, ClusterTaskStatus? task, CancellationToken cancellationToken)
     {
-        using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false };
+        using var handler = new SocketsHttpHandler { UseProxy = false, AllowAutoRedirect = false, ConnectCallback = ConnectToUrlAsync };
         if (task is not null)
         {
             address = "http://127.0.0.1" + (address.StartsWith(':') ? address
@@ -31,10 +35,14 @@ internal static class MetricsPage
         return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync(cancellationToken);
     }
 
-    /// <summary>Adds all samples of a metric, whatever their labels are.</summary>
+    /// <summary>Adds the samples of a metric.</summary>
+    /// <param name="page">The page.</param>
+    /// <param name="metric">A name. It can have labels that the samples must have: <c>jobs{queue="mail"}</c>.</param>
     /// <returns>The sum, which is null without a sample, and NaN with an invalid sample. And whether the metric is a counter.</returns>
-    public static (double? Sum, bool IsCounter) Find(string page, string name)
+    public static (double? Sum, bool IsCounter) Find(string page, string metric)
     {
+        string[] parts = metric.TrimEnd('}').Split('{');
+        (string name, string[] labels) = (parts[0], parts.Length > 1 ? parts[1].Split(',') : []);
         double? sum = null;
         bool isCounter = name.EndsWith("_total", StringComparison.Ordinal);
         string type = $"# TYPE {name} ";
@@ -45,7 +53,8 @@ internal static class MetricsPage
             {
                 isCounter = line.EndsWith("counter", StringComparison.Ordinal);
             }
-            else if (line.Length > name.Length && line.StartsWith(name, StringComparison.Ordinal) && line[name.Length] is ' ' or '\t' or '{')
+            else if (line.Length > name.Length && line.StartsWith(name, StringComparison.Ordinal) && line[name.Length] is ' ' or '\t' or '{'
+                && HasLabels(line, labels))
             {
                 // Labels can contain all characters. A timestamp can follow the value.
                 ReadOnlySpan<char> rest = line[Math.Max(name.Length, line.LastIndexOf('}') + 1)..].TrimStart();
@@ -57,6 +66,26 @@ internal static class MetricsPage
         return (sum, isCounter);
     }
 
+    // Quotes inside values are escaped, so a value cannot look like a label.
+    private static bool HasLabels(ReadOnlySpan<char> line, string[] labels)
+    {
+        string text = labels.Length == 0 ? "" : line.ToString();
+        return labels.All(label => "{, \t".Any(before => text.Contains(before + label, StringComparison.Ordinal)));
+    }
+
+    // Checks the addresses that it connects to, because a name can lead to another address each time.
+    private static async ValueTask<Stream> ConnectToUrlAsync(SocketsHttpConnectionContext context, CancellationToken cancellationToken)
+    {
+        IPAddress[] addresses = await System.Net.Dns.GetHostAddressesAsync(context.DnsEndPoint.Host, cancellationToken);
+        if (addresses.Any(static a => Forbidden.Any(range => range.Contains(a.IsIPv4MappedToIPv6 ? a.MapToIPv4() : a))))
+        {
+            throw new IOException("managers do not read link-local addresses. Use another address");
+        }
+
+        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        return await OpenAsync(socket, () => socket.ConnectAsync(addresses, context.DnsEndPoint.Port, cancellationToken));
+    }
+
     // A socket belongs to the network namespace in which it was created. So the task needs no published port.
     private static async ValueTask<Stream> ConnectAsync(int pid, SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
@@ -64,9 +93,16 @@ internal static class MetricsPage
         bool isSeparate = pid > 0 && OperatingSystem.IsLinux() && new FileInfo(path).LinkTarget != new FileInfo("/proc/thread-self/ns/net").LinkTarget;
         using NetworkNamespace? network = isSeparate ? NetworkNamespace.Open(path) : null;
         Socket socket = network?.Run(Create) ?? Create();
+        return await OpenAsync(socket, () => socket.ConnectAsync(context.DnsEndPoint, cancellationToken));
+
+        static Socket Create() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    }
+
+    private static async ValueTask<Stream> OpenAsync(Socket socket, Func<ValueTask> connect)
+    {
         try
         {
-            await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
+            await connect();
             return new NetworkStream(socket, ownsSocket: true);
         }
         catch
@@ -74,7 +110,5 @@ internal static class MetricsPage
             socket.Dispose();
             throw;
         }
-
-        static Socket Create() => new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     }
 }

@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Swarm.Api.Ext;
+using Swarm.Core;
 using Swarm.Kernel.Tests.Overlays;
 using Swarm.Runtime;
 using static Swarm.Networking.Agent.Tests.Mapping.Cluster;
@@ -48,6 +49,20 @@ public sealed class BalancerTrafficTests : IAsyncDisposable
         Assert.True((await MeasureAsync()).IsClientWaiting);
         Assert.Equal("web1", (await request).Task);
         Assert.Equal(2UL, (await MeasureAsync()).OpenConnections);
+    }
+
+    [Fact]
+    public async Task Client_IsReported_AlsoIfTheCountFails()
+    {
+        await Node.StartAsync();
+        await Node.Manager.SendAsync(BackNetwork(), IngressNetwork(), NodeItem(1), WebService(static s => s.ScalesToZero = true));
+        using Socket socket = Open();
+        _ = await WaitAsync(socket);
+
+        UncountedClientsException error = await Assert.ThrowsAsync<UncountedClientsException>(
+            () => Node.Networks.MeasureTrafficAsync([new ScaledService { ServiceId = "svcweb" }], new CancellationToken(canceled: true)));
+
+        Assert.Equal(["svcweb"], error.Waiting);
     }
 
     private Socket Open() => _hosts.Second.Machine.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));

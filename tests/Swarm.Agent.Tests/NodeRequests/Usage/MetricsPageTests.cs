@@ -23,6 +23,20 @@ public sealed class MetricsPageTests
     public void Find_Page_AddsTheSamplesOfTheMetric(string page, double? sum, bool isCounter) =>
         Assert.Equal((sum, isCounter), MetricsPage.Find(page, "jobs"));
 
+    [Theory]
+    [InlineData("jobs{queue=\"mail\"}", 3.0)]
+    [InlineData("jobs{queue=\"mail\",host=\"b\"}", 2.0)]
+    [InlineData("jobs{queue=\"none\"}", null)]
+    public void Find_MetricWithLabels_AddsOnlyTheirSamples(string metric, double? sum) => Assert.Equal(
+        sum, MetricsPage.Find("jobs{queue=\"mail\"} 1\njobs{host=\"b\",queue=\"mail\"} 2\njobs{old_queue=\"mail\"} 4\njobs 8", metric).Sum);
+
+    [Theory]
+    [InlineData("http://[fe80::1]/")]
+    [InlineData("http://169.254.169.254/")]
+    [InlineData("http://[::ffff:169.254.169.254]/")]
+    public async Task Read_LinkLocalAddress_IsRejected(string url) => Assert.Contains(
+        "link-local", (await Assert.ThrowsAsync<HttpRequestException>(() => MetricsPage.ReadAsync(url, null, CancellationToken.None))).Message);
+
     [Fact]
     public async Task Measure_PageWithTotals_ReportsGaugesRatesAndErrors()
     {
