@@ -92,7 +92,7 @@ public sealed class ScalingCommandTests : IDisposable
         sent.Annotations.Labels.Remove(ScaledReplicas.ChosenLabel);
         foreach (string value in entered.Split(' '))
         {
-            (await CtlAsync(manager, $"service update st_web --replicas {value}")).Succeeded();
+            Assert.Equal(0, (await CtlAsync(manager, $"service update st_web --replicas {value}")).ExitCode);
         }
 
         foreach (string image in (string[])["nginx:2", "nginx:3"])
