@@ -92,7 +92,7 @@ public sealed class ScalingCommandTests : IDisposable
         sent.Annotations.Labels.Remove(ScaledReplicas.ChosenLabel);
         foreach (string value in entered.Split(' '))
         {
-            Assert.Equal(0, (await CtlAsync(manager, $"service update st_web --replicas {value}")).ExitCode);
+            Assert.Equal(0, (await CtlAsync(manager, $"service update st_web --replicas {value}")).Exit);
         }
 
         foreach (string image in (string[])["nginx:2", "nginx:3"])
