@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Text;
 using Google.Protobuf.Collections;
 using Swarm.Api;
 using Swarm.Api.Objects;
@@ -95,10 +97,23 @@ internal static class LabelReader
         bool.TryParse(Get(labels, name), out bool isTrue) && isTrue;
 
     private static string[] SplitHosts(MapField<string, string> labels) =>
-        Get(labels, GatewayLabels.Host)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries) ?? [];
+        [.. Get(labels, GatewayLabels.Host)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
 
-    private static bool IsHost(string host) =>
-        Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host) != UriHostNameType.Unknown;
+    // Each name has one spelling: Punycode, as in DNS and in certificates.
+    private static string ToAscii(string host)
+    {
+        try
+        {
+            return Ascii.IsValid(host) ? host : new IdnMapping().GetAscii(host);
+        }
+        catch (ArgumentException)
+        {
+            return host;
+        }
+    }
+
+    private static bool IsHost(string host) => Ascii.IsValid(host)
+        && Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host) != UriHostNameType.Unknown;
 
     private static bool IsPath(string path) => path.StartsWith('/') && !path.AsSpan().ContainsAny("?#*{} ");
 }
@@ -106,7 +121,7 @@ internal static class LabelReader
 /// <summary>How a gateway publishes a service. Two equal values lead to the same routes. Immutable.</summary>
 /// <param name="Id">The id of the service.</param>
 /// <param name="Name">The name of the service.</param>
-/// <param name="Hosts">The host names in lower case, separated by commas. Empty for all host names.</param>
+/// <param name="Hosts">The host names in lower case and Punycode, separated by commas. Empty for all host names.</param>
 /// <param name="Path">The first segments of the path. Empty for all paths.</param>
 /// <param name="Port">The name or number of the port. Null for the default.</param>
 /// <param name="Protocol">The protocol of the tasks. Null for the default.</param>

@@ -40,7 +40,8 @@ internal sealed class GatewayMatcherPolicy(GatewayConfigProvider gateway, IProxy
                 await gateway.Loaded.WaitAsync(httpContext.RequestAborted);
             }
 
-            GatewayRoute? route = gateway.Routes.Find(httpContext.Request.Host.Host, httpContext.Request.Path);
+            // The routes have names in Punycode, as the header has. Request.Host would decode it.
+            GatewayRoute? route = gateway.Routes.Find(new HostString(httpContext.Request.Headers.Host.ToString()).Host, httpContext.Request.Path);
             candidates.ReplaceEndpoint(i, route?.GetEndpoint(template, clusters, transforms), candidates[i].Values);
         }
     }

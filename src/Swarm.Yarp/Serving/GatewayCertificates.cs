@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Globalization;
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Google.Protobuf;
 using Grpc.Core;
 using Microsoft.Extensions.Logging;
@@ -11,10 +13,10 @@ using Swarm.Core;
 namespace Swarm.Yarp.Serving;
 
 /// <summary>A host name, as the gateway serves it.</summary>
-/// <param name="IsAutomatic">Whether the cluster requests its certificate.</param>
+/// <param name="Source">The origin of its certificate.</param>
 /// <param name="Pem">The certificate and its key, as received.</param>
 /// <param name="Certificate">The certificate for TLS. Null if there is none.</param>
-internal sealed record ServedHost(bool IsAutomatic, ByteString Pem, SslStreamCertificateContext? Certificate);
+internal sealed record ServedHost(HostStatus.Types.Source Source, ByteString Pem, SslStreamCertificateContext? Certificate);
 
 /// <summary>
 /// Follows the certificates of the cluster, and keeps them only in memory. It never judges them by the clock of this node. Thread-safe.
@@ -31,9 +33,36 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
     /// <summary>Gets the thumbprint of the cluster's account. Empty if there is no account.</summary>
     public string Thumbprint => _thumbprint;
 
-    /// <summary>Finds a host name. In a certificate, <c>*</c> stands for exactly one part of a name.</summary>
-    public ServedHost? Find(string host) => _hosts.GetValueOrDefault(host)
-        ?? (host.IndexOf('.', StringComparison.Ordinal) is > 0 and var dot ? _hosts.GetValueOrDefault("*" + host[dot..]) : null);
+    /// <summary>Finds a host name, or else the nearest name with <c>*</c>, as the routes do.</summary>
+    /// <param name="host">The name. .NET has decoded its Punycode.</param>
+    public ServedHost? Find(string host)
+    {
+        try
+        {
+            host = Ascii.IsValid(host) ? host : new IdnMapping().GetAscii(host);
+        }
+        catch (ArgumentException)
+        {
+            return null;
+        }
+
+        Dictionary<string, ServedHost> hosts = _hosts;
+        int dot = host.IndexOf('.', StringComparison.Ordinal);
+        if (hosts.TryGetValue(host, out ServedHost? found))
+        {
+            // In a certificate, * stands for exactly one part of a name.
+            return found is { Certificate: null, Source: not HostStatus.Types.Source.None } && dot >= 0
+                ? found with { Certificate = hosts.GetValueOrDefault("*" + host[dot..])?.Certificate } : found;
+        }
+
+        // A deeper name gets the certificate, too. Clients can reject it, but they do not reach the service without encryption.
+        for (; dot >= 0 && found is null; dot = host.IndexOf('.', dot + 1))
+        {
+            found = hosts.GetValueOrDefault("*" + host[dot..]);
+        }
+
+        return found;
+    }
 
     /// <summary>Follows the certificates. Completes after <paramref name="stop"/>.</summary>
     public async Task RunAsync(CancellationToken stop)
@@ -84,7 +113,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
         {
             ServedHost? known = _hosts.GetValueOrDefault(host.Host);
             next[host.Host] = new ServedHost(
-                host.Source == HostStatus.Types.Source.Automatic,
+                host.Source,
                 host.Pem,
                 host.Pem.IsEmpty ? null : host.Pem == known?.Pem ? known.Certificate : Load(host) ?? known?.Certificate);
         }

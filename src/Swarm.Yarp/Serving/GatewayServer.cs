@@ -13,6 +13,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Swarm.Api.Ext;
 using Swarm.Client;
 using Swarm.Core;
 using Swarm.ServiceDiscovery;
@@ -173,7 +174,7 @@ internal sealed class GatewayServer(
         {
             await next(context);
         }
-        else if (host is not { IsAutomatic: false } && FindChallengeResponse(request.Path.Value ?? "") is { } response)
+        else if (host is null or { Source: HostStatus.Types.Source.Automatic } && FindChallengeResponse(request.Path.Value ?? "") is { } response)
         {
             context.Response.ContentType = "application/octet-stream";
             await context.Response.WriteAsync(response);

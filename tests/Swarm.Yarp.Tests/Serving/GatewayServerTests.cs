@@ -58,6 +58,39 @@ public sealed class GatewayServerTests : IAsyncDisposable
         await Assert.ThrowsAsync<HttpRequestException>(() => _gateway.Http.GetAsync("https://plain.example/"));
     }
 
+    [Fact]
+    public async Task Wildcard_WithACertificate_ProtectsTheNamesBelowIt()
+    {
+        SwarmEndpoint task = await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task"));
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, "*.shop.example")], task);
+        _gateway.SendHost("new.shop.example", hasCertificate: false);
+        _gateway.SendHost("plain.shop.example", HostStatus.Types.Source.None, hasCertificate: false);
+        _gateway.SendHost("*.shop.example", HostStatus.Types.Source.Own);
+        await _gateway.StartAsync();
+        await Eventually.TrueAsync("the redirect", async () => (await _gateway.Http.GetAsync("http://any.shop.example/")).Headers.Location is not null);
+
+        using HttpResponseMessage deeper = await _gateway.Http.GetAsync("http://a.b.shop.example/");
+
+        Assert.Equal("https://a.b.shop.example/", deeper.Headers.Location?.OriginalString);
+        Assert.Equal("task", await _gateway.Http.GetStringAsync("https://new.shop.example/"));
+        Assert.Equal("token.account", await _gateway.Http.GetStringAsync("http://new.shop.example/.well-known/acme-challenge/token"));
+        Assert.Equal("task", await _gateway.Http.GetStringAsync("http://plain.shop.example/"));
+    }
+
+    [Theory]
+    [InlineData("xn--bcher-kva.example")]
+    [InlineData("b\u00fccher.example")]
+    public async Task Request_InternationalName_IsRedirectedAndServed(string label)
+    {
+        const string Name = "xn--bcher-kva.example";
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, label)], await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
+        _gateway.SendHost(Name);
+        await _gateway.StartAsync();
+
+        Assert.Equal("task", await _gateway.Http.GetStringAsync($"https://{Name}/"));
+        Assert.Equal($"https://{Name}/", (await _gateway.Http.GetAsync($"http://{Name}/")).Headers.Location?.OriginalString);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -167,15 +200,17 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal("order", await response);
     }
 
-    [Fact]
-    public async Task Start_PortIsInUse_NamesTheOption()
+    [Theory]
+    [InlineData("--gateway-http")]
+    [InlineData("--gateway-https")]
+    public async Task Start_PortIsInUse_NamesTheOption(string option)
     {
-        using var other = new TcpListener(IPAddress.Loopback, _gateway.HttpsPort);
+        using var other = new TcpListener(IPAddress.Loopback, option == "--gateway-http" ? _gateway.HttpPort : _gateway.HttpsPort);
         other.Start();
 
         SwarmException error = await Assert.ThrowsAsync<SwarmException>(_gateway.StartAsync);
 
-        Assert.Contains("Stop the program that uses the port, or set another address with --gateway-https", error.Message, StringComparison.Ordinal);
+        Assert.Contains($"Stop the program that uses the port, or set another address with {option} ", error.Message, StringComparison.Ordinal);
     }
 
     private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
