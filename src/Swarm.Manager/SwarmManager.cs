@@ -95,7 +95,8 @@ public sealed class SwarmManager : IAsyncDisposable
         _parts.Add(new VolumeManager(Writer, options.VolumePlugins, options.VolumeCallTimeout, Box("volumes"), Log<VolumeManager>()));
         var gateways = new GatewayService(Writer);
         Mailbox hosts = Box("hosts");
-        _parts.Add(new ReactorRunner(() => new HostKeeper(Writer, gateways, hosts, Log<HostKeeper>()), Writer, hosts, Log<HostKeeper>()));
+        HostKeeper CreateKeeper() => new(Writer, gateways, AcmeClient.OrderAsync, hosts, Log<HostKeeper>());
+        _parts.Add(new ReactorRunner(CreateKeeper, Writer, hosts, Log<HostKeeper>()));
         _group.OnFailure(watch.End);
         if (options.Managers is { } managers && _group.CanChange)
         {

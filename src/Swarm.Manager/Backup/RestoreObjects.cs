@@ -21,6 +21,12 @@ internal static class RestoreObjects
     /// id.</exception>
     public static bool Exists(IStoreReader state, IStoreObject o)
     {
+        // The managers renew certificates under the same id, and each cluster creates its own account. No service refers to these secrets.
+        if (o is Secret { Internal: true } && state.GetByName<Secret>(o.Name) is { Internal: true })
+        {
+            return true;
+        }
+
         if (Find(state, o) is not { } stored)
         {
             // A cluster has only one ingress network, and no service refers to its id.

@@ -238,12 +238,21 @@ internal sealed class ControlService : Control.ControlBase
         SpecRules.SpecPresent.Require(request.Spec is not null, KindOf<Secret>());
         return WriteAsync(
             context,
-            tx => Update(tx, SecretAndConfigCommands.Update(ReadForUpdate<Secret>(tx, request.SecretId, request.SecretVersion), request.Spec!)),
+            tx =>
+            {
+                Secret stored = ReadForUpdate<Secret>(tx, request.SecretId, request.SecretVersion);
+                GatewayChecks.Check(tx, context, stored);
+                return Update(tx, SecretAndConfigCommands.Update(stored, request.Spec!));
+            },
             static (Secret o) => new UpdateSecretResponse { Secret = Redaction.Secret(o) });
     }
 
     public override Task<RemoveSecretResponse> RemoveSecret(RemoveSecretRequest request, ServerCallContext context) =>
-        RemoveAsync<Secret, RemoveSecretResponse>(request.SecretId, context, SecretAndConfigCommands.Remove);
+        RemoveAsync<Secret, RemoveSecretResponse>(request.SecretId, context, (tx, secret) =>
+        {
+            GatewayChecks.Check(tx, context, secret);
+            SecretAndConfigCommands.Remove(tx, secret);
+        });
 
     public override async Task<GetConfigResponse> GetConfig(GetConfigRequest request, ServerCallContext context) =>
         new() { Config = Read<Config>(await StateAsync(context), request.ConfigId) };

@@ -28,14 +28,8 @@ internal static class GatewayChecks
             return;
         }
 
-        HashSet<string> added = new(GetAddresses(published), StringComparer.OrdinalIgnoreCase);
-        added.ExceptWith(LabelReader.ReadAll(stored is null ? [] : [stored]).SelectMany(GetAddresses));
-        foreach (PublishedService other in LabelReader.ReadAll(state.All<Service>()))
-        {
-            string? taken = GetAddresses(other).FirstOrDefault(added.Contains);
-            ControlRules.HostTaken.Require(taken is null, taken, other.Name);
-        }
-
+        (string Address, string Service)? taken = GatewayAddresses.FindTaken(state, spec, stored);
+        ControlRules.HostTaken.Require(taken is null, taken?.Address, taken?.Service);
         if (published.Certificate is { } name and not GatewayLabels.NoCertificate)
         {
             Secret? secret = HostSecrets.FindOwn(state, name);
@@ -65,6 +59,15 @@ internal static class GatewayChecks
         }
     }
 
+    /// <summary>Checks a change or the removal of a secret. For the secrets of the managers, both lead to new requests to the authority.</summary>
+    public static void Check(IStoreReader state, ServerCallContext call, Secret stored)
+    {
+        if (stored.Internal)
+        {
+            RequireAdministrator(state, call, $"the secret {stored.Spec?.Annotations?.Name}");
+        }
+    }
+
     /// <summary>Rejects the secrets of the managers. A task or a storage plugin must not receive them.</summary>
     public static void RequireNoKeys(IEnumerable<Secret> secrets)
     {
@@ -72,10 +75,14 @@ internal static class GatewayChecks
         ControlRules.SecretInternal.Require(found is null, found?.Spec?.Annotations?.Name);
     }
 
-    /// <summary>Finds the services whose own certificate is in a secret.</summary>
+    /// <summary>Finds the services whose own certificate is in a secret: the latest version, or an earlier version that is still served.</summary>
     public static IEnumerable<Service> FindUsers(IStoreReader state, Secret secret) => state.All<Service>().Where(s =>
         LabelValues.Find(s.Spec?.Annotations, GatewayLabels.Certificate) is { } name and not GatewayLabels.NoCertificate
-        && HostSecrets.FindOwn(state, name)?.Id == secret.Id);
+        && (HostSecrets.FindOwn(state, name)?.Id == secret.Id || (!secret.Internal && IsServed(state, s, secret))));
+
+    private static bool IsServed(IStoreReader state, Service service, Secret secret) => LabelReader.ReadAll([service])
+        .SelectMany(static s => s.GetHosts())
+        .Any(host => HostRecords.Read(state.GetByName<Resource>(HostRecords.GetName(host)))?.SecretId == secret.Id);
 
     // A program on a worker calls with the certificate of its node.
     private static void RequireAdministrator(IStoreReader state, ServerCallContext call, string what)
@@ -83,7 +90,4 @@ internal static class GatewayChecks
         ICallerIdentity caller = call.GetCaller();
         ControlRules.GatewayAdministrator.Require(caller.Role == CallerRole.Manager || state.Get<Node>(caller.NodeId) is null, what);
     }
-
-    private static IEnumerable<string> GetAddresses(PublishedService service) =>
-        service.GetHosts().DefaultIfEmpty("*").Select(host => host + service.Path);
 }

@@ -16,7 +16,12 @@ namespace Swarm.Manager;
 /// Stores the plan of <see cref="HostPlanner"/>, and requests the certificates that are due, one at a time. It exists for one leadership
 /// term, and runs in its mailbox.
 /// </summary>
-internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Mailbox mailbox, ILogger logger) : IReactor, IAsyncDisposable
+internal sealed class HostKeeper(
+    StoreWriter writer,
+    GatewayService gateways,
+    Func<AcmeSettings, string, string, TimeProvider, CancellationToken, Task<AcmeResult>> order,
+    Mailbox mailbox,
+    ILogger logger) : IReactor, IAsyncDisposable
 {
     // Timers do not notice a change of the clock.
     private static readonly TimeSpan MaxWait = TimeSpan.FromMinutes(10);
@@ -25,7 +30,7 @@ internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Ma
     private readonly CancellationTokenSource _stop = new();
     private Task _work = Task.CompletedTask;
     private Task _ordering = Task.CompletedTask;
-    private (string Host, string Authority, AcmeResult Result)? _outcome;
+    private (string Host, string Authority, FailedOrder? Before, AcmeResult Result)? _outcome;
     private ITimer? _timer;
     private bool _mustReconcile;
     private bool _hasHosts;
@@ -135,8 +140,8 @@ internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Ma
             await WriteAsync(tx => tx.Remove<Secret>(old.Id));
         }
 
-        HostStatus? next = plan.Where(static s => s.NextAttemptAt is not null).MinBy(static s => s.NextAttemptAt.ToTime());
-        TimeSpan wait = (next?.NextAttemptAt.ToTime() - now) ?? MaxWait;
+        (HostStatus Status, DateTimeOffset At)? next = HostPlanner.FindNext(plan, now);
+        TimeSpan wait = (next?.At - now) ?? MaxWait;
         if (wait <= TimeSpan.Zero && _ordering.IsCompleted && _outcome is null)
         {
             var settings = AcmeSettings.Of(state.All<Cluster>().FirstOrDefault()?.Spec);
@@ -146,18 +151,23 @@ internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Ma
                 await WriteAsync(tx => HostSecrets.Put(tx, HostSecrets.Account, key, settings.Url));
             }
 
-            _ordering = OrderAsync(settings, key, next!.Host);
+            // The attempt counts as a failure until its outcome is stored. So the next leader does not repeat it without a delay.
+            HostStatus due = next!.Value.Status;
+            HostStatus attempt = due.Clone();
+            attempt.Failure = HostPlanner.Fail(due.Failure, settings.Url, new AcmeResult("", due.Problem), now);
+            await WriteAsync(tx => Put(tx, attempt));
+            _ordering = OrderAsync(settings, key, due.Host, due.Failure);
         }
 
         // Timers round down to milliseconds.
         return !_hasHosts ? null : wait > TimeSpan.Zero && wait < MaxWait ? wait + TimeSpan.FromMilliseconds(1) : MaxWait;
     }
 
-    private async Task OrderAsync(AcmeSettings settings, string accountKey, string host)
+    private async Task OrderAsync(AcmeSettings settings, string accountKey, string host, FailedOrder? before)
     {
         try
         {
-            _outcome = (host, settings.Url, await AcmeClient.OrderAsync(settings, accountKey, host, mailbox.Time, _stop.Token));
+            _outcome = (host, settings.Url, before, await order(settings, accountKey, host, mailbox.Time, _stop.Token));
             mailbox.Post(Request);
         }
         catch (OperationCanceledException)
@@ -174,7 +184,7 @@ internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Ma
             return;
         }
 
-        (string host, string authority, AcmeResult result) = outcome;
+        (string host, string authority, FailedOrder? before, AcmeResult result) = outcome;
         DateTimeOffset now = mailbox.Time.GetUtcNow();
         HostValidity? validity = HostSecrets.ReadPem(result.Pem, host);
         string error = result.Error.Length > 0 ? result.Error
@@ -183,11 +193,12 @@ internal sealed class HostKeeper(StoreWriter writer, GatewayService gateways, Ma
                 ? $"the new certificate is valid from {valid.Start:u} to {valid.End:u}, but the leader's clock shows {now:u}. Check the clocks of the managers"
             : "";
         HostStatus? status = Find(writer.Committed, host);
-        FailedOrder? failure = error.Length == 0 ? null : HostPlanner.Fail(status?.Failure, authority, result with { Error = error }, now);
+        FailedOrder? failure = error.Length == 0 ? null : HostPlanner.Fail(before, authority, result with { Error = error }, now);
         status?.Failure = failure;
         await WriteAsync(tx =>
         {
-            if (validity is not null)
+            // A certificate with wrong times is better than none, but must not replace a valid certificate.
+            if (validity is not null && (failure is null || HostSecrets.Read(tx.GetByName<Secret>(HostSecrets.Prefix + host), host)?.Contains(now) != true))
             {
                 HostSecrets.Put(tx, HostSecrets.Prefix + host, result.Pem, authority);
             }

@@ -26,6 +26,7 @@ internal sealed class HostPlanner
         [TimeSpan.FromSeconds(5), TimeSpan.FromMinutes(1), TimeSpan.FromMinutes(5), TimeSpan.FromMinutes(15), TimeSpan.FromHours(1)];
 
     private static readonly TimeSpan MaxRetryDelay = TimeSpan.FromDays(8);
+    private static readonly TimeSpan MaxPause = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan ExpiryWarning = TimeSpan.FromDays(14);
 
     private static readonly string[] PrivateDomains =
@@ -49,6 +50,22 @@ internal sealed class HostPlanner
         {
             Authority = authority, Reason = result.Error, Count = count, FailedAt = now.ToTimestamp(), RetryAt = (now + delay).ToTimestamp(),
         };
+    }
+
+    /// <summary>Finds the next request of a plan. Null if there is none.</summary>
+    /// <remarks>A limit of the authority can apply to one name or to all names. So the other names wait, too, but not for days.</remarks>
+    public static (HostStatus Status, DateTimeOffset At)? FindNext(IReadOnlyList<HostStatus> plan, DateTimeOffset now)
+    {
+        if (plan.Where(static s => s.NextAttemptAt is not null).MinBy(static s => s.NextAttemptAt.ToTime()) is not { } next)
+        {
+            return null;
+        }
+
+        return (next, plan.Select(static s => s.Failure)
+            .Where(f => f is not null && f.Reason.StartsWith(AcmeClient.LimitReached, StringComparison.Ordinal) && IsPlausible(f, now))
+            .Select(static f => new[] { f.RetryAt.ToDateTimeOffset(), f.FailedAt.ToDateTimeOffset() + MaxPause }.Min())
+            .Append(next.NextAttemptAt.ToDateTimeOffset())
+            .Max());
     }
 
     /// <summary>Decides the state of all host names. A request is due if its <see cref="HostStatus.NextAttemptAt"/> is not in the future.</summary>
@@ -84,14 +101,19 @@ internal sealed class HostPlanner
             {
                 status.Problem = HostSecrets.DescribeUnusable(secret, own, status.Host);
             }
+            else if (now < valid.Start)
+            {
+                status.Problem = $"the certificate is valid only from {valid.Start:u}: wait, or replace it with 'swarmctl secret update {own} FILE'";
+            }
             else if (valid.End - ExpiryWarning < now && valid.RenewAt < now)
             {
                 status.Problem = $"the certificate is valid only until {valid.End:u}: replace it with 'swarmctl secret update {own} FILE'";
             }
 
-            if (validity is null && stored is { SecretId.Length: > 0 })
+            if (validity?.Contains(now) != true && stored is { SecretId.Length: > 0 } && state.Get<Secret>(stored.SecretId) is { } served
+                && (validity is null || Read(served, status.Host)?.Contains(now) == true))
             {
-                Use(status, state.Get<Secret>(stored.SecretId));
+                Use(status, served);
             }
         }
 
@@ -123,12 +145,14 @@ internal sealed class HostPlanner
         status.Problem = obstacle ?? status.Failure?.Reason ?? "";
         if (obstacle is null)
         {
-            // A failure in the future was recorded with a wrong clock.
-            status.NextAttemptAt = status.Failure is { } failure && failure.FailedAt.ToTime() < now + AcmeClient.MaxClockSkew ? failure.RetryAt
+            status.NextAttemptAt = status.Failure is { } failure && IsPlausible(failure, now) ? failure.RetryAt
                 : stored?.NextAttemptAt.ToTime() <= now ? stored!.NextAttemptAt
                 : now.ToTimestamp();
         }
     }
+
+    // A failure in the future was recorded with a wrong clock.
+    private static bool IsPlausible(FailedOrder failure, DateTimeOffset now) => failure.FailedAt.ToTime() < now + AcmeClient.MaxClockSkew;
 
     private static string? FindObstacle(string host, string authority)
     {

@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
@@ -16,6 +15,9 @@ internal readonly record struct HostValidity(DateTimeOffset Start, DateTimeOffse
 {
     /// <summary>Gets the time of the renewal. A third of the validity remains for further attempts.</summary>
     public DateTimeOffset RenewAt => End - ((End - Start) / 3);
+
+    /// <summary>Gets whether clients accept the certificate at a time.</summary>
+    public bool Contains(DateTimeOffset time) => Start <= time && time < End;
 }
 
 /// <summary>
@@ -44,7 +46,7 @@ internal static class HostSecrets
         try
         {
             using var certificate = X509Certificate2.CreateFromPem(pem, pem);
-            return certificate.MatchesHostname(new IdnMapping().GetAscii(host.Replace("*", "any-name", StringComparison.Ordinal)))
+            return certificate.MatchesHostname(host.Replace("*", "any-name", StringComparison.Ordinal))
                 ? new HostValidity(certificate.NotBefore.ToUniversalTime(), certificate.NotAfter.ToUniversalTime()) : null;
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)

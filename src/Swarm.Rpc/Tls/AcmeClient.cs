@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Buffers.Text;
-using System.Globalization;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Security.Cryptography;
@@ -25,10 +24,14 @@ internal sealed record AcmeResult(string Pem, string Error = "", TimeSpan RetryA
 /// </remarks>
 internal sealed class AcmeClient : IDisposable
 {
+    /// <summary>The first words of the error if the authority limits the requests.</summary>
+    public const string LimitReached = "a limit of the authority is reached";
+
     /// <summary>The largest accepted difference between our clock and the clock of the authority.</summary>
     public static readonly TimeSpan MaxClockSkew = TimeSpan.FromHours(1);
 
     private const int MaxRejectedNonces = 40;
+    private const int MaxFailedReads = 8;
     private const int MaxResponseBytes = 256 * 1024;
     private const int MaxDetail = 400;
     private const string ErrorPrefix = "urn:ietf:params:acme:error:";
@@ -87,7 +90,7 @@ internal sealed class AcmeClient : IDisposable
         {
             client = new AcmeClient(settings, time, either.Token);
             client._account.ImportFromPem(accountKey);
-            return new AcmeResult(await client.OrderAsync(new IdnMapping().GetAscii(host)));
+            return new AcmeResult(await client.OrderAsync(host));
         }
         catch (Exception e) when (e is not OperationCanceledException || !cancellationToken.IsCancellationRequested)
         {
@@ -165,10 +168,28 @@ internal sealed class AcmeClient : IDisposable
         request.CertificateExtensions.Add(names.Build(critical: true));
         JsonNode order = await PollAsync(orderUrl, "pending");
         await PostAsync(Text(order, "finalize"), new JsonObject { ["csr"] = Base64Url.EncodeToString(request.CreateSigningRequest()) });
-        order = await PollAsync(orderUrl, "processing", "ready");
+        order = await RepeatAsync(() => PollAsync(orderUrl, "processing", "ready"));
         return Text(order, "status") == "valid"
-            ? $"{(await PostAsync(Text(order, "certificate"), null)).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
+            ? $"{(await RepeatAsync(() => PostAsync(Text(order, "certificate"), null))).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
             : throw Failure($"the authority has not issued the certificate: {Detail(order["error"])}");
+    }
+
+    // The certificate already counts for the limits of the authority. So a short failure must not discard it.
+    private async Task<T> RepeatAsync<T>(Func<Task<T>> read)
+    {
+        var delay = new GrowingDelay(_time, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(20));
+        for (int failed = 0; ; failed++)
+        {
+            try
+            {
+                return await read();
+            }
+            catch (Exception e) when (e is HttpRequestException or SwarmException or JsonException && failed < MaxFailedReads && _retryAfter < MaxDuration)
+            {
+                TimeSpan wait = delay.Next();
+                await Task.Delay(_retryAfter > wait ? _retryAfter : wait, _time, _cancellation);
+            }
+        }
     }
 
     private async Task RegisterAsync(string url)
@@ -274,7 +295,7 @@ internal sealed class AcmeClient : IDisposable
 
     private Response RequireSuccess(Response response) => (int)response.Status is >= 200 and < 300 ? response : throw Failure(
         (string?)response.Problem?["type"] == ErrorPrefix + "rateLimited" || response.Status == HttpStatusCode.TooManyRequests
-            ? $"a limit of the authority is reached: {Detail(response.Problem)}"
+            ? $"{LimitReached}: {Detail(response.Problem)}"
             : $"the authority {_settings.Url} has rejected the request with status {(int)response.Status}: {Detail(response.Problem)}");
 
     private sealed record Response(HttpStatusCode Status, string Body, Uri? LocationHeader, DateTimeOffset? Date, JsonNode? Problem)

@@ -201,6 +201,26 @@ public sealed class BackupServiceTests
         Assert.Equal(before.All<Cluster>().Single(), to.State.All<Cluster>().Single());
     }
 
+    [Theory]
+    [InlineData("same")]
+    [InlineData("other")]
+    public async Task Restore_ClusterHasAnotherCertificateOfTheSameName_KeepsIt(string id)
+    {
+        static Secret Certificate(string id, string data) => new()
+        {
+            Id = id, Internal = true,
+            Spec = new SecretSpec { Annotations = new Annotations { Name = "https:shop.example" }, Data = ByteString.CopyFromUtf8(data) },
+        };
+        Service shop = new() { Id = "shop", Spec = new ServiceSpec { Annotations = new Annotations { Name = "shop" } } };
+        await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [Certificate("same", "old"), shop]);
+        await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [Certificate(id, "renewed")]);
+
+        RestoreResponse response = await to.RestoreAsync(await from.SaveAsync(), merge: true);
+
+        Assert.Equal((1UL, 1UL), (response.Restored, response.Present));
+        Assert.Equal("renewed", to.State.All<Secret>().Single().Spec.Data.ToStringUtf8());
+    }
+
     [Fact]
     public async Task Restore_Twice_LeavesWhatIsThere()
     {

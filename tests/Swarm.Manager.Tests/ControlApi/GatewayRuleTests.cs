@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.ControlApi;
@@ -35,6 +37,44 @@ public sealed class GatewayRuleTests
         await ControlRules.GatewayAdministrator.RejectsAsync(
             () => harness.Control.UpdateNode(new UpdateNodeRequest { NodeId = node.Id, NodeVersion = node.Meta.Version, Spec = spec }, harness.Context));
         await ControlRules.GatewayAdministrator.RejectsAsync(() => SetAsync(harness, cluster, AcmeSettings.UrlLabel, "https://ca.example"));
+    }
+
+    [Fact]
+    public async Task Secret_OfTheManagers_OnlyAnAdministratorChangesOrRemovesIt()
+    {
+        using ControlHarness harness = await StartAsync();
+        await harness.Writer.SubmitAsync("test", static tx => HostSecrets.Put(tx, HostSecrets.Prefix + "shop.example", "key", "https://ca.example"));
+        Secret secret = harness.State.All<Secret>().Single();
+        await CallAsWorkerAsync(harness);
+
+        await ControlRules.GatewayAdministrator.RejectsAsync(() => harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context));
+        await ControlRules.GatewayAdministrator.RejectsAsync(
+            () => harness.Control.UpdateSecret(new() { SecretId = secret.Id, SecretVersion = secret.Meta.Version, Spec = secret.Spec }, harness.Context));
+
+        harness.Context.SetCaller(new CallerIdentity(CallerRole.Client, "alice"));
+        await harness.Control.RemoveSecret(new() { SecretId = secret.Id }, harness.Context);
+    }
+
+    [Fact]
+    public async Task Secret_EarlierVersionIsStillServed_IsRemovedOnlyAfterItsService()
+    {
+        using ControlHarness harness = await StartAsync();
+        Secret own = await harness.CreateSecretAsync("own", TestCertificates.Create("shop.example", harness.Time.GetUtcNow()));
+        Service shop = await harness.CreateServiceAsync(Published("shop", "shop.example", GatewayLabels.Certificate, "own"));
+        await harness.PutAsync(new Api.Objects.Extension { Id = "kind", Annotations = new Annotations { Name = HostRecords.Kind } });
+        await harness.PutAsync(new Resource
+        {
+            Id = "record", Annotations = new Annotations { Name = HostRecords.GetName("shop.example") }, Kind = HostRecords.Kind,
+            Payload = Any.Pack(new HostStatus { SecretId = own.Id }),
+        });
+        SecretSpec next = Specs.Secret("own", "not usable");
+        new DataVersion("own", 2).ApplyTo(next.Annotations);
+        await harness.PutAsync(new Secret { Id = "next", Spec = next });
+
+        await ControlRules.DataInUse.RejectsAsync(() => harness.Control.RemoveSecret(new() { SecretId = own.Id }, harness.Context));
+
+        await harness.Control.RemoveService(new() { ServiceId = shop.Id }, harness.Context);
+        await harness.Control.RemoveSecret(new() { SecretId = own.Id }, harness.Context);
     }
 
     [Fact]
@@ -92,6 +132,8 @@ public sealed class GatewayRuleTests
 
         var error = await ControlRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "new.example,Shop.example")));
         await ControlRules.HostTaken.RejectsAsync(() => harness.UpdateServiceAsync(api, static s => s.Annotations.Labels[GatewayLabels.Path] = "/"));
+        await harness.CreateServiceAsync(Published("books", "xn--bcher-kva.example"));
+        await ControlRules.HostTaken.RejectsAsync(() => harness.CreateServiceAsync(Published("copy", "B\u00dccher.example")));
 
         Assert.StartsWith("service shop is already published at shop.example: ", error.Message, StringComparison.Ordinal);
     }

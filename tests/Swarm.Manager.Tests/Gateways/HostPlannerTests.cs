@@ -133,6 +133,36 @@ public sealed class HostPlannerTests
         Assert.Null(Plan(Start.AddDays(80)).NextAttemptAt);
     }
 
+    [Theory]
+    [InlineData(-91, "valid only until", "own-1")]
+    [InlineData(1, "valid only from", "own-2")]
+    public void Plan_OwnCertificateIsNotValidNow_DoesNotReplaceAValidCertificate(int days, string problem, string later)
+    {
+        Publish(Host, "own");
+        PutOwn(1, TestCertificates.Create(Host, Start));
+        Store(Plan(Start));
+
+        PutOwn(2, TestCertificates.Create(Host, Start.AddDays(days)));
+
+        Assert.Equal("own-1", Store(Plan(Start)).SecretId);
+        Assert.Contains(problem, Plan(Start).Problem, StringComparison.Ordinal);
+        Assert.Equal(later, Plan(Start.AddDays(2)).SecretId);
+    }
+
+    [Theory]
+    [InlineData(AcmeClient.LimitReached, 2, 2)]
+    [InlineData(AcmeClient.LimitReached, 10_000, 15)]
+    [InlineData("another error", 2, 0)]
+    public void FindNext_AnotherNameHasFailed_WaitsOnlyAfterALimit(string error, int requested, int minutes)
+    {
+        FailedOrder failure = HostPlanner.Fail(null, Authority, new AcmeResult("", error, TimeSpan.FromMinutes(requested)), Start);
+        HostStatus due = Plan(Start);
+
+        var next = HostPlanner.FindNext([new HostStatus { Host = "a.public", Failure = failure, NextAttemptAt = failure.RetryAt }, due], Start);
+
+        Assert.Equal((due, Start.AddMinutes(minutes)), next!.Value);
+    }
+
     [Fact]
     public void FindUnused_RemovedService_KeepsItsCertificateUntilItExpires()
     {

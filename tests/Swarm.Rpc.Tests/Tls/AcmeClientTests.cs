@@ -47,11 +47,29 @@ public sealed class AcmeClientTests : IDisposable
         Assert.EndsWith("Check 'swarmctl cluster update --acme-url'", (await order).Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Order_PollAndDownloadFailOnce_KeepsTheCertificate()
+    {
+        Task<AcmeResult> order = StartAsync("2030-01-01T00:00:00Z");
+        await RespondAsync(200, $$"""{"newNonce":"{{_url}}nonce","newAccount":"{{_url}}account","newOrder":"{{_url}}order"}""");
+        await RespondAsync(201, "{}");
+        await RespondAsync(201, "{}");
+        await RespondAsync(200, $$"""{"status":"ready","finalize":"{{_url}}finalize"}""");
+        await RespondAsync(200, "{}");
+
+        await RespondAsync(503, "{}");
+        await RespondAsync(200, $$"""{"status":"valid","certificate":"{{_url}}certificate"}""");
+        await RespondAsync(500, "{}");
+        await RespondAsync(200, "issued");
+
+        Assert.StartsWith("issued\n", (await order).Pem, StringComparison.Ordinal);
+    }
+
     private Task<AcmeResult> StartAsync(string now)
     {
         _authority.Prefixes.Add(_url);
         _authority.Start();
-        var time = new FakeTimeProvider(DateTimeOffset.Parse(now, System.Globalization.CultureInfo.InvariantCulture));
+        var time = new NoDelays(DateTimeOffset.Parse(now, System.Globalization.CultureInfo.InvariantCulture));
         return AcmeClient.OrderAsync(new AcmeSettings(_url, "", ""), AcmeClient.CreateAccountKey(), "shop.example", time, default).WaitAsync(TestLimits.Hang);
     }
 
@@ -60,6 +78,14 @@ public sealed class AcmeClientTests : IDisposable
         HttpListenerResponse response = (await _authority.GetContextAsync().WaitAsync(TestLimits.Hang)).Response;
         (response.StatusCode, response.ContentType) = (status, status < 400 ? "application/json" : "application/problem+json");
         (response.Headers["Date"], response.Headers["Replay-Nonce"], response.Headers["Retry-After"]) = ("Tue, 01 Jan 2030 00:00:00 GMT", "n", retryAfter);
+        response.RedirectLocation = _url + "created";
         response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
+    }
+
+    // The delays between requests end at once, but the limit of the complete order does not.
+    private sealed class NoDelays(DateTimeOffset now) : FakeTimeProvider(now)
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime < TimeSpan.FromMinutes(1) ? TimeSpan.Zero : dueTime, period);
     }
 }

@@ -3,6 +3,7 @@ using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Manager;
 using Swarm.Orchestration.Slots;
 using Swarm.Orchestration.Work;
 using Swarm.Scheduler;
@@ -298,9 +299,17 @@ internal sealed class UpdateSupervisor(OrchestrationOptions options, Replacement
             {
                 State = State.RollbackStarted, StartedAt = tx.Now, Message = $"update rolled back due to {failure}",
             };
+            (ServiceSpec spec, ObjectVersion? version) = (ScaledReplicas.Resolve(service.PreviousSpec, service.Spec), service.PreviousSpecVersion);
+            if (GatewayAddresses.FindTaken(tx, spec, service) is { } taken)
+            {
+                // This is no longer the previous spec, so it needs a new version.
+                (spec, version) = (GatewayAddresses.KeepLabels(spec, service), null);
+                status.Message += $". The labels for gateways stay, because service {taken.Service} is now published at {taken.Address}";
+            }
+
             tx.Update(service
-                .WithSpec(ScaledReplicas.Resolve(service.PreviousSpec, service.Spec))
-                .WithSpecVersion(service.PreviousSpecVersion ?? new ObjectVersion { Index = tx.EntryIndex })
+                .WithSpec(spec)
+                .WithSpecVersion(version ?? new ObjectVersion { Index = tx.EntryIndex })
                 .WithPreviousSpec(null)
                 .WithPreviousSpecVersion(null)
                 .WithUpdateStatus(status));
