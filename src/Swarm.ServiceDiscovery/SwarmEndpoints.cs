@@ -55,7 +55,7 @@ public sealed class SwarmEndpoints : ISwarmEndpoints, IAsyncDisposable
         lock (_lock)
         {
             IReadOnlyList<SwarmEndpoint> endpoints = _tables.Find(query, out string? serviceId);
-            found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId));
+            found = new SwarmEndpointList(endpoints, _tokens.Get(serviceId)) { IsBalanced = _tables.AreBalancers(endpoints) };
 
             // Incomplete tables would give a wrong reason.
             problem = serviceId is not null && _follower.Loaded.IsCompleted ? _tables.TakeProblem(serviceId, query, endpoints.Count > 0) : null;

@@ -36,6 +36,18 @@ public sealed class SwarmEndpointsTests
     }
 
     [Fact]
+    public async Task FindAsync_PortOfAllNodes_IsBalanced()
+    {
+        await using MemoryManager manager = await StartAsync();
+        await manager.CreateAsync(Make.Service("s2", "mesh", Make.Port(80, 8080, PortConfig.Types.PublishMode.Ingress)));
+        await manager.CreateAsync(Make.Task("t2", "s2", "n1"));
+        await using var endpoints = new SwarmEndpoints(manager.Client);
+
+        Assert.True((await endpoints.FindAsync(new EndpointQuery("mesh"), Cancellation)).IsBalanced);
+        Assert.False((await endpoints.FindAsync(Web, Cancellation)).IsBalanced);
+    }
+
+    [Fact]
     public async Task FindAsync_UnknownService_ReportsItsCreation()
     {
         await using MemoryManager manager = await StartAsync();

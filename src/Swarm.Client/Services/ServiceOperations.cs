@@ -268,7 +268,11 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
             ? await ListAsync(cancellationToken: cancellationToken)
             : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
-        return ScaledReplicas.FindRange(service.Spec) is null ? story : story with { Scaling = (await ReadHistoryAsync(service, cancellationToken)).Scaling };
+        return ScaledReplicas.FindRange(service.Spec) is null ? story : story with
+        {
+            Summary = story.Summary + ScalingNotes.ExplainLastTask(service, nodes),
+            Scaling = (await ReadHistoryAsync(service, cancellationToken)).Scaling,
+        };
     }
 
     /// <summary>Finds the published ports of a service that do not work on some nodes, for example because another program uses them.</summary>

@@ -45,6 +45,9 @@ internal sealed class ClusterTables(IReadOnlySet<IPAddress> ownAddresses, IReadO
             ? new EndpointSelector(_services[serviceId], _nodes, IsShared, query).Select(tasks.Values)
             : [];
 
+    /// <summary>Gets whether all endpoints are balancers. A balancer has the id of its node.</summary>
+    public bool AreBalancers(IReadOnlyList<SwarmEndpoint> endpoints) => endpoints.Count > 0 && endpoints.All(e => _nodes.ContainsKey(e.Id));
+
     /// <summary>Gets why a service has no endpoints, and what to do. Returns it once, until the service has had endpoints again.</summary>
     /// <param name="serviceId">The id of the service.</param>
     /// <param name="query">The query.</param>

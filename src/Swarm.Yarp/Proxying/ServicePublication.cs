@@ -41,7 +41,7 @@ internal sealed class ServicePublication(GatewayRoute route)
             return false;
         }
 
-        Cluster = ClusterFactory.Create(service, _found.Endpoints);
+        Cluster = ClusterFactory.Create(service, _found.Endpoints, _found.IsBalanced);
         return true;
     }
 }

@@ -12,6 +12,9 @@ namespace Swarm.Yarp.Publishing;
 /// <summary>Creates the configuration of YARP for a published service. YARP calls it a cluster.</summary>
 internal static class ClusterFactory
 {
+    /// <summary>The key in the metadata of a cluster whose requests the nodes already count as connections.</summary>
+    public const string CountedByNodes = "swarm.counted-by-nodes";
+
     private const int DefaultPort = -1;
     private const string Http2WithoutTls = "h2c";
 
@@ -31,7 +34,7 @@ internal static class ClusterFactory
 
     /// <summary>Creates the configuration.</summary>
     /// <returns>The configuration.</returns>
-    public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints) => new()
+    public static ClusterConfig Create(PublishedService service, IReadOnlyList<SwarmEndpoint> endpoints, bool isBalanced) => new()
     {
         ClusterId = GetId(service),
         Destinations = endpoints
@@ -39,6 +42,9 @@ internal static class ClusterFactory
             .ToDictionary(
                 static e => e.Id, e => new DestinationConfig { Address = GetAddress(service, e) }, StringComparer.OrdinalIgnoreCase),
         HealthCheck = _healthCheck,
+
+        // With HTTP/2, many requests share one connection.
+        Metadata = isBalanced && service.Protocol != Http2WithoutTls ? new Dictionary<string, string> { [CountedByNodes] = "true" } : null,
         HttpRequest = service.Protocol == Http2WithoutTls ? _http2 : null,
         SessionAffinity = !service.IsSticky ? null : new SessionAffinityConfig
         {

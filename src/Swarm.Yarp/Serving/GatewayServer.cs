@@ -32,6 +32,8 @@ internal sealed class GatewayServer(
     // The gateway shares the open files of its process with the node.
     private const int MaxConnections = 20_000;
 
+    // For automatic scaling, balancers count an idle connection of the gateway as a client.
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
@@ -127,7 +129,8 @@ internal sealed class GatewayServer(
         // Clients must not be able to claim another address, so all these headers replace the headers of the client.
         services.AddReverseProxy().LoadFromSwarm().AddTransforms(static route => route
             .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
-            .AddXForwardedFor().AddXForwardedHost().AddXForwardedProto().AddXForwardedFor("X-Real-IP"));
+            .AddXForwardedFor().AddXForwardedHost().AddXForwardedProto().AddXForwardedFor("X-Real-IP"))
+            .ConfigureHttpClient(static (_, handler) => handler.PooledConnectionIdleTimeout = IdleTimeout);
 
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();

@@ -60,7 +60,8 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
             {
                 if (_scaled.ContainsKey(id))
                 {
-                    traffic[id] = new ServiceTraffic { OpenConnections = (ulong)clients.Open, WasUsed = clients.WasUsed, IsClientWaiting = clients.HasWaited };
+                    ulong open = (ulong)(clients.Open - clients.CountedByNodes);
+                    traffic[id] = new ServiceTraffic { OpenConnections = open, WasUsed = clients.WasUsed, IsClientWaiting = clients.HasWaited };
                 }
 
                 (clients.WasUsed, clients.HasWaited) = (clients.Open > 0, clients.Waiting > 0);
@@ -158,7 +159,7 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
                 continue;
             }
 
-            await next(context);
+            await ForwardAsync(context, next, clients, proxy.Route.Cluster!.Model.Config.Metadata?.ContainsKey(ClusterFactory.CountedByNodes) == true);
 
             // The proxy of a Docker Engine accepts a connection also if the container does not listen yet, and then closes it.
             if (context.Response.HasStarted || context.GetForwarderErrorFeature() is not { } error || proxy.ProxiedDestination is not { } used
@@ -173,6 +174,27 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
         }
 
         return false;
+    }
+
+    private async Task ForwardAsync(HttpContext context, RequestDelegate next, Clients clients, bool isCountedByNodes)
+    {
+        int count = isCountedByNodes ? 1 : 0;
+        lock (_lock)
+        {
+            clients.CountedByNodes += count;
+        }
+
+        try
+        {
+            await next(context);
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                clients.CountedByNodes -= count;
+            }
+        }
     }
 
     private async Task<bool> TryWaitAsync(Clients clients, Task changed, TimeSpan limit, HttpContext context)
@@ -217,6 +239,9 @@ internal sealed class GatewayTraffic(TimeProvider time) : ITrafficSource
     private sealed class Clients
     {
         public int Open { get; set; }
+
+        /// <summary>The open requests that pass through a balancer now. Its node reports their connections.</summary>
+        public int CountedByNodes { get; set; }
 
         public int Waiting { get; set; }
 

@@ -60,6 +60,17 @@ public sealed class ScalingCommandTests : IDisposable
     }
 
     [Fact]
+    public async Task Why_LastTask_SaysWhatKeepsIt()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await CtlAsync(manager, Create + "--replicas 0..5 --publish 8080:80 --scale-window 30s")).Succeeded();
+
+        Assert.Contains("The last task stays until the service has had no clients for 30s.", (await CtlAsync(manager, "service why web")).Output);
+        await DecideAsync(manager, 1, 0);
+        Assert.DoesNotContain("last task", (await CtlAsync(manager, "service why web")).Output);
+    }
+
+    [Fact]
     public async Task Deploy_AfterADecision_KeepsTheNumber()
     {
         const string Compose = """services: { web: { image: "nginx:1", deploy: { replicas: 3, labels: { swarm.scale.replicas: 2..20 } } } }""";

@@ -184,6 +184,30 @@ public sealed class GatewayServerTests : IAsyncDisposable
         await Eventually.TrueAsync("the service is idle", async () => new ServiceTraffic().Equals(await MeasureAsync()));
     }
 
+    [Theory]
+    [InlineData(false, 1UL)]
+    [InlineData(true, 0UL)]
+    public async Task Request_InProgress_CountsOnlyIfNoBalancerCountsIt(bool isBalanced, ulong open)
+    {
+        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var measured = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _gateway.Cluster.IsBalanced = isBalanced;
+        await StartAsync(await _gateway.AddServerAsync(async http =>
+        {
+            arrived.SetResult();
+            await measured.Task;
+            await EchoBodyAsync(http);
+        }));
+
+        Task<string> response = PostAsync("order");
+        await arrived.Task.WaitAsync(TestLimits.Hang);
+        ServiceTraffic? traffic = await MeasureAsync();
+        measured.SetResult();
+
+        Assert.Equal("order", await response);
+        Assert.Equal(new ServiceTraffic { OpenConnections = open, WasUsed = true }, traffic);
+    }
+
     [Fact]
     public async Task Request_ServiceIsClosedForItsStop_WaitsAlthoughATaskRuns()
     {

@@ -18,6 +18,9 @@ internal sealed class FakeCluster : ISwarmEndpoints, IDisposable
     /// <summary>Gets or sets what the first state waits for.</summary>
     public Task Ready { get; set; } = Task.CompletedTask;
 
+    /// <summary>Gets or sets whether all endpoints are balancers of nodes.</summary>
+    public bool IsBalanced { get; set; }
+
     /// <summary>Creates or changes a service.</summary>
     public void Put(string name, (string Label, string Value)[] labels, params SwarmEndpoint[] endpoints) => Change(() =>
     {
@@ -43,7 +46,10 @@ internal sealed class FakeCluster : ISwarmEndpoints, IDisposable
         await Ready.WaitAsync(cancellationToken);
         lock (_lock)
         {
-            return new SwarmEndpointList(_endpoints.GetValueOrDefault(query.Service) ?? [], new CancellationChangeToken(_changed.Token));
+            return new SwarmEndpointList(_endpoints.GetValueOrDefault(query.Service) ?? [], new CancellationChangeToken(_changed.Token))
+            {
+                IsBalanced = IsBalanced,
+            };
         }
     }
 
