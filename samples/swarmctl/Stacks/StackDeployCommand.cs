@@ -54,6 +54,7 @@ internal static class StackDeployCommand
             StackDeployment deployment = await DeployAsync(run, stack, options, writer);
             writer.WriteEnd(stack, deployment.Changes);
             await WarnAsync(run, deployment.Warnings);
+            await WarnAsync(run, FindEndedScaling(stack, deployment));
             await wait.WaitAsync(run, [.. deployment.Services.Select(static s => s.Id)], deployment.IsUnchanged);
             if (deployment.Remaining.Count > 0)
             {
@@ -75,6 +76,14 @@ internal static class StackDeployCommand
             throw;
         }
     }
+
+    // A file that repeats its range does not replace the number of a person.
+    private static IEnumerable<string> FindEndedScaling(Stack stack, StackDeployment deployment) =>
+        from spec in stack.Services
+        let name = spec.Annotations.Name
+        let range = ScalingFlags.FindRange(spec)
+        where range is not null && deployment.Services.Any(s => s.Spec.Annotations.Name == name && ScalingFlags.FindRange(s.Spec) is null)
+        select $"automatic scaling of {name} is off, because a person has set a number. To switch it on: swarmctl service update {name} --replicas {range}";
 
     private static async Task WarnAsync(Invocation run, IEnumerable<string> warnings)
     {

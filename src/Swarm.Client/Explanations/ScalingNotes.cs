@@ -29,4 +29,17 @@ internal static class ScalingNotes
             + "Idle connections and the checks of monitoring systems count as clients"
             + (down.Length == 0 ? "" : $". Nodes that are DOWN count, too, for at most one hour: {NameText.List(down)}");
     }
+
+    /// <summary>Gets whether a service without a range can have had one. Only then is its history needed.</summary>
+    public static bool CanHaveScaled(Service service) => DeployedReplicas.HasRequestedScaling(service.Spec)
+        || ScaledReplicas.FindRange(service.PreviousSpec) is not null || LabelValues.Find(service.Spec.Annotations, ScalingSettings.OnLabel) is not null;
+
+    /// <summary>Explains how to start the scaling of a service again.</summary>
+    /// <param name="service">The service. It has no range.</param>
+    /// <param name="history">Its specs, the oldest first.</param>
+    public static string ExplainEnd(Service service, IEnumerable<ServiceSpec?> history)
+    {
+        string range = history.Select(ScaledReplicas.FindRange).LastOrDefault(static r => r is not null) is { } last ? $"{last.Min}..{last.Max}" : "MIN..MAX";
+        return $". Automatic scaling is off. Switch it on with \"swarmctl service update {service.Spec.Annotations.Name} --replicas {range}\"";
+    }
 }

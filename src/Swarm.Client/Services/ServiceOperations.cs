@@ -268,11 +268,19 @@ public sealed class ServiceOperations : ObjectOperations<Service, Filters>
             ? await ListAsync(cancellationToken: cancellationToken)
             : null;
         ServiceStory story = ServiceStory.Of(service, tasks, nodes, Calls.Time.GetUtcNow(), services);
-        return ScaledReplicas.FindRange(service.Spec) is null ? story : story with
+        if (ScaledReplicas.FindRange(service.Spec) is not null)
         {
-            Summary = story.Summary + ScalingNotes.ExplainLastTask(service, nodes),
-            Scaling = (await ReadHistoryAsync(service, cancellationToken)).Scaling,
-        };
+            ScalingStatus scaling = (await ReadHistoryAsync(service, cancellationToken)).Scaling;
+            return story with { Summary = story.Summary + ScalingNotes.ExplainLastTask(service, nodes), Scaling = scaling };
+        }
+
+        if (ScalingNotes.CanHaveScaled(service))
+        {
+            ServiceHistory history = await ReadHistoryAsync(service, cancellationToken);
+            return story with { Summary = story.Summary + ScalingNotes.ExplainEnd(service, history.Revisions.Select(static r => r.Spec)) };
+        }
+
+        return story;
     }
 
     /// <summary>Finds the published ports of a service that do not work on some nodes, for example because another program uses them.</summary>

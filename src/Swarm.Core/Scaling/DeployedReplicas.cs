@@ -67,6 +67,9 @@ internal static class DeployedReplicas
         return WithLabel(requested, string.Join(' ', earlier.Select(Identify).Distinct()));
     }
 
+    /// <summary>Gets whether the last deployment of a service had settings for scaling.</summary>
+    public static bool HasRequestedScaling(ServiceSpec stored) => LabelValues.Find(stored.Annotations, Label)?.Contains('-', StringComparison.Ordinal) == true;
+
     private static bool NeedsLabel(ServiceSpec spec) => spec is { Replicated: not null, Annotations.Labels: var labels }
         && !labels.ContainsKey(Label) && (labels.ContainsKey(ObjectNaming.StackLabel) || labels.ContainsKey(DeclarationLabel));
 

@@ -113,6 +113,8 @@ public sealed class ScalingCommandTests : IDisposable
             await (isRaw ? manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), sent)))
                 : DeployAsync(image, 3, label));
             Assert.Equal((image, replicas, range), Read());
+            string why = (await CtlAsync(manager, "service why st_web")).Output;
+            Assert.Equal(range is null, why.Contains("is off. Switch it on with \"swarmctl service update st_web --replicas 2..20", StringComparison.Ordinal));
         }
 
         await DeployAsync("nginx:3", 4, "");
@@ -127,7 +129,10 @@ public sealed class ScalingCommandTests : IDisposable
         async Task DeployAsync(string image, int number, string labels)
         {
             await File.WriteAllTextAsync(path, $$"""services: { web: { image: "{{image}}", deploy: { replicas: {{number}}, labels: { {{labels}} } } } }""");
-            (await manager.CtlAsync("stack", "deploy", "-c", path, "st")).Succeeded();
+            CtlResult result = await manager.CtlAsync("stack", "deploy", "-c", path, "st");
+            bool isOff = labels.Length > 0 && ScaledReplicas.FindRange(Web(manager).Spec) is null;
+            Assert.Equal(0, result.Exit);
+            Assert.Matches(isOff ? @"^Warning: automatic scaling of st_web is off.* st_web --replicas 2\.\.20\n$" : "^$", result.Error);
         }
     }
 
