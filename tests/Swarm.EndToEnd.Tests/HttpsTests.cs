@@ -30,6 +30,7 @@ public sealed class HttpsTests
         await pebble.WaitAsync();
         await cluster.WaitForNodesAsync(2);
         await Eventually.TrueAsync(() => worker.Output.Contains("--label-add swarm.gateway=true", StringComparison.Ordinal), () => worker.Output);
+        Assert.DoesNotContain("--worker-clients", worker.Output, StringComparison.Ordinal);
         (await cluster.CtlAsync("node", "update", "node-2", "--label-add", "swarm.gateway=true")).Succeeded();
         (await cluster.CtlAsync(
             "cluster", "update", "--acme-url", pebble.Url, "--acme-root", pebble.TlsRoot, "--acme-contact", "admin@example.com")).Succeeded();

@@ -34,12 +34,15 @@ internal sealed class GatewayServer(
 
     // For automatic scaling, balancers count an idle connection of the gateway as a client.
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
+
+    // A worker can wait long for its label. An empty list of services would cause the status 404.
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromDays(30);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly GatewayCertificates _certificates = new(client.Invoker, time, loggers.CreateLogger<GatewayServer>());
     private readonly CancellationTokenSource _stop = new();
     private Task _following = Task.CompletedTask;
+    private Task _routesLoaded = Task.CompletedTask;
     private WebApplication? _app;
 
     // An address in use must not leave a new cluster, or interrupt a node that has started.
@@ -125,6 +128,11 @@ internal sealed class GatewayServer(
         {
             services.AddSingleton(endpoints);
         }
+        else
+        {
+            // The advice in the log of service discovery is wrong for a gateway. The certificates report problems with the managers.
+            services.AddSingleton<ISwarmEndpoints>(_ => new SwarmEndpoints(client, new SwarmEndpointsOptions { StartTimeout = StartTimeout }, time));
+        }
 
         // Clients must not be able to claim another address, so all these headers replace the headers of the client.
         services.AddReverseProxy().LoadFromSwarm().AddTransforms(static route => route
@@ -142,7 +150,9 @@ internal sealed class GatewayServer(
             Listen(kestrel, https, listen => listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync }));
         });
         WebApplication app = builder.Build();
-        app.Services.GetRequiredService<GatewayConfigProvider>().Applied += traffic.Notify;
+        GatewayConfigProvider routes = app.Services.GetRequiredService<GatewayConfigProvider>();
+        routes.Applied += traffic.Notify;
+        _routesLoaded = routes.Loaded;
         app.Use(ServeHttpAsync);
         app.UseRouting();
         app.MapReverseProxy(proxy =>
@@ -153,29 +163,27 @@ internal sealed class GatewayServer(
         return app;
     }
 
-    private async ValueTask<SslServerAuthenticationOptions> SelectCertificateAsync(TlsHandshakeCallbackContext context)
-    {
-        await _certificates.Loaded.WaitAsync(context.CancellationToken);
-        return new SslServerAuthenticationOptions
+    private ValueTask<SslServerAuthenticationOptions> SelectCertificateAsync(TlsHandshakeCallbackContext context) =>
+        ValueTask.FromResult(new SslServerAuthenticationOptions
         {
             ServerCertificateContext = _certificates.Find(context.ClientHelloInfo.ServerName ?? "")?.Certificate
                 ?? throw new AuthenticationException("the host name has no certificate"),
-        };
-    }
+        });
 
     private async Task ServeHttpAsync(HttpContext context, RequestDelegate next)
     {
         // Until the certificates are known, the gateway cannot know which requests need HTTPS.
-        await _certificates.Loaded.WaitAsync(StartTimeout, time, context.RequestAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        bool isLoaded = _certificates.Loaded.IsCompleted;
+        RequestDelegate forward = _routesLoaded.IsCompleted ? next : GatewayTraffic.WritePageAsync;
         HttpRequest request = context.Request;
         ServedHost? host = _certificates.Find(request.Host.Host);
-        if (!_certificates.Loaded.IsCompleted)
+        if (!isLoaded)
         {
             await GatewayTraffic.WritePageAsync(context);
         }
         else if (request.IsHttps)
         {
-            await next(context);
+            await forward(context);
         }
         else if (host is null or { Source: HostStatus.Types.Source.Automatic } && FindChallengeResponse(request.Path.Value ?? "") is { } response)
         {
@@ -191,7 +199,7 @@ internal sealed class GatewayServer(
         }
         else
         {
-            await next(context);
+            await forward(context);
         }
     }
 

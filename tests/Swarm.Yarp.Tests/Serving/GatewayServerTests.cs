@@ -151,6 +151,25 @@ public sealed class GatewayServerTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task Request_BeforeTheCertificatesAndTheRoutes_DoesNotWait()
+    {
+        var routes = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _gateway.Cluster.Ready = routes.Task;
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], await _gateway.AddServerAsync(EchoBodyAsync));
+        await _gateway.ListenAsync();
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await _gateway.GetStatusAsync("http://shop.example/"));
+        await Assert.ThrowsAsync<HttpRequestException>(() => _gateway.GetStatusAsync(Url));
+
+        _gateway.SendHost(Host);
+        await Eventually.TrueAsync("the redirect", async () => await _gateway.GetStatusAsync("http://shop.example/") == HttpStatusCode.PermanentRedirect);
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await _gateway.GetStatusAsync(Url));
+        Assert.Equal("token.account", await _gateway.Http.GetStringAsync("http://shop.example/.well-known/acme-challenge/token"));
+
+        routes.SetResult();
+        await Eventually.TrueAsync("the task responds", async () => await _gateway.GetStatusAsync(Url) == HttpStatusCode.OK);
+    }
+
+    [Fact]
     public async Task Request_SomeTasksAcceptNoConnection_ReachesAnotherTaskWithItsBody()
     {
         _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], Dead(), Dead(), await _gateway.AddServerAsync(EchoBodyAsync));

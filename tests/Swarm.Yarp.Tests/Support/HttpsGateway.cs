@@ -48,7 +48,20 @@ internal sealed class HttpsGateway : IAsyncDisposable
     /// <summary>Gets the thumbprint of the certificate in the last handshake of any client.</summary>
     public string LastCertificate { get; private set; } = "";
 
-    public Task StartAsync() => _hosts[0].StartAsync();
+    /// <summary>Starts the gateway, and waits until it knows the certificates and the routes.</summary>
+    public async Task StartAsync()
+    {
+        await ListenAsync();
+        await Eventually.TrueAsync("the gateway is ready", async () => await GetStatusAsync("http://unknown.invalid/") == HttpStatusCode.NotFound);
+    }
+
+    public Task ListenAsync() => _hosts[0].StartAsync();
+
+    public async Task<HttpStatusCode> GetStatusAsync(string url)
+    {
+        using HttpResponseMessage response = await Http.GetAsync(url);
+        return response.StatusCode;
+    }
 
     /// <summary>Creates a client with its own connections.</summary>
     public HttpClient CreateClient()
