@@ -30,6 +30,27 @@ public sealed class PortReservationsTests
         tunnel.Bind(new IPEndPoint(IPAddress.Any, 4789));
     }
 
+    [Theory]
+    [InlineData(80, true)]
+    [InlineData(443, true)]
+    [InlineData(8080, false)]
+    public void Reserve_PortInUse_NamesTheGatewayOnlyForItsPorts(int port, bool isNamed)
+    {
+        using NetworkNamespace host = NetworkNamespace.Create();
+        using var ports = new PortReservations(host);
+        using Socket other = host.Run(static () => new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));
+        other.Bind(new IPEndPoint(IPAddress.Any, port));
+        other.Listen();
+        var network = new OverlayNetwork("ingress", 4096, [IPNetwork.Parse("10.0.0.0/24")], [IPAddress.Parse("10.0.0.2")])
+        {
+            Ports = [new PublishedPort(IpvsProtocol.Tcp, (ushort)port, "web", 80)],
+        };
+
+        ports.Reserve(new HostNetworks(IPAddress.Loopback, [network]), new List<Exception>());
+
+        Assert.Equal(isNamed, Assert.Single(ports.Unpublished).Reason.Contains("swarmd --gateway", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Reserve_SamePortForAnotherService_KeepsTheSocketUntilThePortIsRemoved()
     {

@@ -111,6 +111,8 @@ internal sealed class PortReservations(NetworkNamespace host) : IDisposable
 
                 // This host does not have the address now. The next call tries again.
                 SocketError.AddressNotAvailable when port.HostAddress is not null => new UnpublishedPort(port.Protocol, port.Port, ""),
+                SocketError.AddressAlreadyInUse when port is { Protocol: IpvsProtocol.Tcp, Port: 80 or 443 } => Fail(
+                    port.Protocol, port.Port, "another program uses it, for example swarmd --gateway. Stop that program, or publish another port", e, failures),
                 SocketError.AddressAlreadyInUse =>
                     Fail(port.Protocol, port.Port, "another program uses it. Stop that program, or publish another port", e, failures),
                 _ => Fail(port.Protocol, port.Port, e.Message, e, failures),
