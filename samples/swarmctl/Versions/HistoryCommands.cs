@@ -62,7 +62,7 @@ internal static class HistoryCommands
             IReadOnlyList<SpecChange> changes = history.Compare(before, after, await ReadNamesAsync(run, history));
             foreach (SpecChange change in changes)
             {
-                run.Output.WriteLine(Format(change.Path, change));
+                run.Output.WriteLine(Format(change.Path, WithRanges(change, history.Get(before), history.Get(after))));
             }
 
             if (changes.Count == 0)
@@ -79,7 +79,12 @@ internal static class HistoryCommands
     private static string Summarize(ServiceRevision? before, ServiceRevision revision, IReadOnlyDictionary<string, string> names) =>
         before?.Spec is null || revision.Spec is null
             ? ""
-            : string.Join("; ", SpecDifference.Between(before.Spec, revision.Spec, names).Select(static c => Format(c.Name, c)));
+            : string.Join("; ", SpecDifference.Between(before.Spec, revision.Spec, names).Select(c => Format(c.Name, WithRanges(c, before, revision))));
+
+    // A revision with a range contains the minimum, and not the number that scaling chose.
+    private static SpecChange WithRanges(SpecChange change, ServiceRevision before, ServiceRevision after) => change.Path == "replicated.replicas"
+        ? change with { Before = ScalingFlags.FindRange(before.Spec) ?? change.Before, After = ScalingFlags.FindRange(after.Spec) ?? change.After }
+        : change;
 
     private static string Format(string name, SpecChange change) => change switch
     {

@@ -97,7 +97,13 @@ internal static class RevisionHistory
         ServiceSpec? spec = ServiceRevisions.Redact(after.Spec);
         if (spec is null || spec.Equals(ServiceRevisions.Redact(before.Spec)))
         {
-            return; // A client has written the same spec again.
+            // A client has written the same spec again. The service loses its previous version, which leads to the author and the time.
+            if (before.PreviousSpec is not null)
+            {
+                StoreAll(tx, before);
+            }
+
+            return;
         }
 
         IReadOnlyList<ServiceRevision> history = StoreAll(tx, before);

@@ -70,6 +70,29 @@ public sealed class ScalingCommandTests : IDisposable
         Assert.DoesNotContain("last task", (await CtlAsync(manager, "service why web")).Output);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public async Task History_NumberAfterARange_ShowsTheRange_AndKeepsTheFirstAuthor(int repetitions)
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        (await CtlAsync(manager, Create + "--replicas 0..5 --publish 8080:80")).Succeeded();
+        await DecideAsync(manager, 1, 0);
+        await DecideAsync(manager, 0, 1);
+        for (int i = 0; i < repetitions; i++)
+        {
+            // "docker stack deploy" also writes a spec that has not changed.
+            await manager.WriteAsync(tx => tx.Update(Swarm.Manager.ControlApi.ServiceCommands.Update(tx, Web(manager), Web(manager).Spec.Clone())));
+        }
+
+        Assert.Equal(0, (await CtlAsync(manager, "service scale web=3")).Exit);
+
+        Assert.Contains("replicas: 0..5 -> 3", (await CtlAsync(manager, "service history web")).Output);
+        ServiceHistory history = await manager.Client.Services.GetHistoryAsync("web", TestContext.Current.CancellationToken);
+        Assert.NotEmpty(history.Get(1).Author);
+        Assert.NotNull(history.Get(1).CreatedAt);
+    }
+
     [Fact]
     public async Task Deploy_AfterADecision_KeepsTheNumber()
     {
