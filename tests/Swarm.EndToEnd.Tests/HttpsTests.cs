@@ -80,6 +80,7 @@ public sealed class HttpsTests
         await cluster.WaitForReplicasAsync("shop", "0/0");
 
         Assert.StartsWith("service shop\n", await http.GetStringAsync($"http://{First}:{_http}/"), StringComparison.Ordinal);
+        Assert.DoesNotContain("has no endpoint", cluster.ManagerProcess.Output, StringComparison.Ordinal);
     }
 
     [Fact]

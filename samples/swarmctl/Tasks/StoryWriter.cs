@@ -110,7 +110,7 @@ internal sealed class StoryWriter(TextWriter output, DateTimeOffset now, bool al
     /// <param name="story">The story.</param>
     public void Write(SlotStory story)
     {
-        string since = story.Since is { } start ? $" (since {Human.FormatDuration(now - start).ToLowerInvariant()})" : "";
+        string since = story.Since is { } start ? $" (for {Human.FormatDuration(now - start).ToLowerInvariant()})" : "";
         output.WriteLine($"{story.Name} {story.Summary}{since}{(story.Obstacles.Count > 0 ? ":" : ".")}");
         WriteNodes(story.Obstacles);
         if (story.Attempts.Count > 0)

@@ -92,7 +92,9 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
                 }
 
                 // Each change of the leader ends the call. That is a problem only if the next call fails, too.
-                if (!hasResponded && reason != reported && !stop.IsCancellationRequested)
+                // A node that is in no cluster yet rejects the call itself. That is no problem of the gateway.
+                bool isIdle = e is SwarmException { Code: SwarmErrorCode.Unavailable };
+                if (!hasResponded && !isIdle && reason != reported && !stop.IsCancellationRequested)
                 {
                     GatewayLog.CertificatesNotUpdated(logger, reported = reason);
                 }

@@ -58,7 +58,7 @@ public sealed class WhyCommandTests
 
         Assert.Equal(
             """
-            web.1 starts on node-1 (since 30 seconds).
+            web.1 starts on node-1 (for 30 seconds).
             Earlier tasks:
               30 seconds ago: failed on node-1: exit 3 (2 times)
             What to do: Read the output of the task with "swarmctl task logs t2".

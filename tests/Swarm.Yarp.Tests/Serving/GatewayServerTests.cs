@@ -244,6 +244,19 @@ public sealed class GatewayServerTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task Start_WithoutAManager_WarnsOnlyInACluster(bool isIdle, int warnings)
+    {
+        Action end = isIdle ? _gateway.LeaveCluster : _gateway.LoseManager;
+        end();
+
+        await _gateway.ListenAsync();
+
+        Assert.Equal(warnings, _gateway.Log.Warnings.Length);
+    }
+
+    [Theory]
     [InlineData("--gateway-http")]
     [InlineData("--gateway-https")]
     public async Task Start_PortIsInUse_NamesTheOption(string option)

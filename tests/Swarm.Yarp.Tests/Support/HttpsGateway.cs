@@ -29,6 +29,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
     public HttpsGateway()
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(Log);
         builder.Services.AddSingleton<ISwarmEndpoints>(Cluster).AddSingleton(new SwarmClient(_manager));
         builder.Services.AddSwarmGateway(new IPEndPoint(IPAddress.Loopback, HttpPort), new IPEndPoint(IPAddress.Loopback, HttpsPort));
         _hosts.Add(builder.Build());
@@ -38,6 +39,8 @@ internal sealed class HttpsGateway : IAsyncDisposable
     public int HttpPort { get; } = TestPorts.Take();
 
     public int HttpsPort { get; } = TestPorts.Take();
+
+    public RecordedLog Log { get; } = new();
 
     public FakeCluster Cluster { get; } = new();
 
@@ -88,6 +91,9 @@ internal sealed class HttpsGateway : IAsyncDisposable
         return certificate.Thumbprint;
     }
 
+    /// <summary>Rejects all calls, as a node without a cluster does.</summary>
+    public void LeaveCluster() => _manager.Messages.Writer.Complete(new SwarmException(SwarmErrorCode.Unavailable, "the node is not running"));
+
     /// <summary>Ends the stream of certificates, and rejects all further calls.</summary>
     public void LoseManager() => _manager.Messages.Writer.Complete(new RpcException(new Status(StatusCode.Unavailable, "no leader")));
 
@@ -112,6 +118,7 @@ internal sealed class HttpsGateway : IAsyncDisposable
         }
 
         Cluster.Dispose();
+        Log.Dispose();
         _authority.Dispose();
     }
 
@@ -130,6 +137,8 @@ internal sealed class HttpsGateway : IAsyncDisposable
 
         public async Task<bool> MoveNext(CancellationToken cancellationToken)
         {
+            // ReadAsync would wrap the error that ends the stream.
+            await Messages.Reader.WaitToReadAsync(cancellationToken);
             Current = await Messages.Reader.ReadAsync(cancellationToken);
             return true;
         }
