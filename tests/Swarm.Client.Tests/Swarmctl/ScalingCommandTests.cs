@@ -63,9 +63,9 @@ public sealed class ScalingCommandTests : IDisposable
     public async Task Why_LastTask_SaysWhatKeepsIt()
     {
         await using TestManager manager = await TestManager.StartAsync();
-        (await CtlAsync(manager, Create + "--replicas 0..5 --publish 8080:80 --scale-window 30s")).Succeeded();
+        (await CtlAsync(manager, Create + "--replicas 0..5 --scale-on metric=jobs:5 --scale-window 30s")).Succeeded();
 
-        Assert.Contains("The last task stays until the service has had no clients for 30s.", (await CtlAsync(manager, "service why web")).Output);
+        Assert.Contains("stays until the service has had no clients and only metrics of 0 for 30s.", (await CtlAsync(manager, "service why web")).Output);
         await DecideAsync(manager, 1, 0);
         Assert.DoesNotContain("last task", (await CtlAsync(manager, "service why web")).Output);
     }
@@ -76,7 +76,7 @@ public sealed class ScalingCommandTests : IDisposable
     public async Task History_NumberAfterARange_ShowsTheRange_AndKeepsTheFirstAuthor(int repetitions)
     {
         await using TestManager manager = await TestManager.StartAsync();
-        (await CtlAsync(manager, Create + "--replicas 0..5 --publish 8080:80")).Succeeded();
+        (await CtlAsync(manager, Create + "--replicas 0..5 --scale-on metric=jobs:5")).Succeeded();
         await DecideAsync(manager, 1, 0);
         await DecideAsync(manager, 0, 1);
         for (int i = 0; i < repetitions; i++)
