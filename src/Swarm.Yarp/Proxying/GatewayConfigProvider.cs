@@ -59,6 +59,9 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
     /// <summary>Completes when the published services are known, or after the time limit for the first state of the cluster.</summary>
     public Task Loaded => _loaded.Task;
 
+    /// <summary>Gets or sets what the first request to the cluster waits for. Set it before YARP reads the configuration.</summary>
+    public Task NotBefore { get; set; } = Task.CompletedTask;
+
     public IProxyConfig GetConfig()
     {
         lock (_lock)
@@ -94,6 +97,7 @@ internal sealed class GatewayConfigProvider : IProxyConfigProvider, IAsyncDispos
             try
             {
                 _changes.Reader.TryRead(out _);
+                await NotBefore.WaitAsync(stop);
                 await UpdateAsync(stop);
                 _loaded.TrySetResult();
                 await _changes.Reader.ReadAsync(stop);

@@ -22,7 +22,7 @@ using Yarp.ReverseProxy.Transforms;
 
 namespace Swarm.Yarp.Serving;
 
-/// <summary>The web server of a gateway. It starts after the node, and stops before it.</summary>
+/// <summary>The web server of a gateway. It listens before the node starts, and stops before the node.</summary>
 internal sealed class GatewayServer(
     IPEndPoint http, IPEndPoint https, SwarmClient client, ISwarmEndpoints? endpoints, GatewayTraffic traffic, TimeProvider time, ILoggerFactory loggers)
     : IHostedLifecycleService, IAsyncDisposable
@@ -41,28 +41,30 @@ internal sealed class GatewayServer(
 
     private readonly GatewayCertificates _certificates = new(client.Invoker, time, loggers.CreateLogger<GatewayServer>());
     private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource _nodeStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _following = Task.CompletedTask;
     private Task _routesLoaded = Task.CompletedTask;
     private WebApplication? _app;
 
     // An address in use must not leave a new cluster, or interrupt a node that has started.
+    // The gateway must also have its ports before the node reserves the published ports of services.
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        using TcpListener first = Reserve(http, "--gateway-http");
-        using TcpListener second = Reserve(https, "--gateway-https");
-        return Task.CompletedTask;
+        RequireFreePorts();
+        _app = Build();
+
+        // If the host stops during its start, this is no error.
+        return _app.StartAsync(CancellationToken.None);
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public async Task StartedAsync(CancellationToken cancellationToken)
+    public Task StartedAsync(CancellationToken cancellationToken)
     {
         _following = _certificates.RunAsync(_stop.Token);
-        _app = Build();
-
-        // If the host stops while its node starts, this is no error.
-        await _app.StartAsync(CancellationToken.None);
+        _nodeStarted.TrySetResult();
         GatewayLog.GatewayStarted(loggers.CreateLogger<GatewayServer>(), http.ToString(), https.ToString());
+        return Task.CompletedTask;
     }
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
@@ -119,6 +121,13 @@ internal sealed class GatewayServer(
         }
     }
 
+    // The errors of Kestrel do not say what to do.
+    private void RequireFreePorts()
+    {
+        using TcpListener first = Reserve(http, "--gateway-http");
+        using TcpListener second = Reserve(https, "--gateway-https");
+    }
+
     private WebApplication Build()
     {
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -151,6 +160,7 @@ internal sealed class GatewayServer(
         });
         WebApplication app = builder.Build();
         GatewayConfigProvider routes = app.Services.GetRequiredService<GatewayConfigProvider>();
+        routes.NotBefore = _nodeStarted.Task;
         routes.Applied += traffic.Notify;
         _routesLoaded = routes.Loaded;
         app.Use(ServeHttpAsync);

@@ -269,6 +269,20 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Contains($"Stop the program that uses the port, or set another address with {option} ", error.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Start_BeforeTheNodeStarts_HasBothPorts()
+    {
+        await _gateway.BeginStartAsync();
+
+        foreach (int port in new[] { _gateway.HttpPort, _gateway.HttpsPort })
+        {
+            using var published = new TcpListener(IPAddress.Loopback, port);
+            Assert.Throws<SocketException>(() => published.Start());
+        }
+
+        Assert.Equal(HttpStatusCode.ServiceUnavailable, await _gateway.GetStatusAsync("http://shop.example/"));
+    }
+
     private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
 
     private static Task EchoBodyAsync(HttpContext http) => http.Request.Body.CopyToAsync(http.Response.Body);

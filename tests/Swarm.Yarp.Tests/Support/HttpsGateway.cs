@@ -58,6 +58,9 @@ internal sealed class HttpsGateway : IAsyncDisposable
         await Eventually.TrueAsync("the gateway is ready", async () => await GetStatusAsync("http://unknown.invalid/") == HttpStatusCode.NotFound);
     }
 
+    /// <summary>Runs only the step of the host that comes before the start of a node.</summary>
+    public Task BeginStartAsync() => _hosts[0].Services.GetServices<IHostedService>().OfType<IHostedLifecycleService>().Single().StartingAsync(default);
+
     public Task ListenAsync() => _hosts[0].StartAsync();
 
     public async Task<HttpStatusCode> GetStatusAsync(string url)
