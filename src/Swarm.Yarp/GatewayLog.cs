@@ -28,4 +28,8 @@ internal static partial class GatewayLog
 
     [LoggerMessage(EventId = 1106, Level = LogLevel.Information, Message = "the gateway serves HTTP at {Http} and HTTPS at {Https}")]
     public static partial void GatewayStarted(ILogger logger, string http, string https);
+
+    [LoggerMessage(EventId = 1107, Level = LogLevel.Warning,
+        Message = "requests for service {Service} return to a gateway in a loop. Set swarm.gateway.port to a port of the task that no gateway uses")]
+    public static partial void RequestLoops(ILogger logger, string service);
 }

@@ -2,6 +2,7 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using System.Security.Authentication;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
@@ -29,6 +30,11 @@ internal sealed class GatewayServer(
 {
     private const string ChallengePath = "/.well-known/acme-challenge/";
 
+    // Each gateway adds its name to this header (RFC 8586). A task can copy the header when it calls another service, so some hops are normal.
+    private const string LoopHeader = "CDN-Loop";
+    private const string LoopName = "swarm-gateway";
+    private const int MaxHops = 10;
+
     // The gateway shares the open files of its process with the node.
     private const int MaxConnections = 20_000;
 
@@ -42,6 +48,7 @@ internal sealed class GatewayServer(
     private readonly GatewayCertificates _certificates = new(client.Invoker, time, loggers.CreateLogger<GatewayServer>());
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _nodeStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly ConditionalWeakTable<PublishedService, object> _reportedLoops = new();
     private Task _following = Task.CompletedTask;
     private Task _routesLoaded = Task.CompletedTask;
     private WebApplication? _app;
@@ -167,6 +174,7 @@ internal sealed class GatewayServer(
         app.UseRouting();
         app.MapReverseProxy(proxy =>
         {
+            proxy.Use(StopLoopAsync);
             proxy.Use(traffic.InvokeAsync);
             proxy.UseSessionAffinity().UseLoadBalancing().UsePassiveHealthChecks();
         });
@@ -211,6 +219,25 @@ internal sealed class GatewayServer(
         {
             await forward(context);
         }
+    }
+
+    private Task StopLoopAsync(HttpContext context, RequestDelegate next)
+    {
+        string hops = context.Request.Headers[LoopHeader].ToString();
+        if (hops.Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName) < MaxHops)
+        {
+            context.Request.Headers[LoopHeader] = hops.Length == 0 ? LoopName : $"{hops}, {LoopName}";
+            return next(context);
+        }
+
+        PublishedService service = context.GetEndpoint()!.Metadata.GetRequiredMetadata<PublishedService>();
+        if (_reportedLoops.TryAdd(service, LoopName))
+        {
+            GatewayLog.RequestLoops(loggers.CreateLogger<GatewayServer>(), service.Name);
+        }
+
+        context.Response.StatusCode = StatusCodes.Status508LoopDetected;
+        return Task.CompletedTask;
     }
 
     // The response is valid only for the account of the cluster. So the gateway can respond to each token (RFC 8555, section 8.3).

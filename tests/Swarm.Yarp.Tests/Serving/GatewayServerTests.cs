@@ -283,6 +283,28 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await _gateway.GetStatusAsync("http://shop.example/"));
     }
 
+    [Fact]
+    public async Task Request_TaskIsTheGatewayItself_EndsAndIsReportedOnce()
+    {
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], new SwarmEndpoint("self", "127.0.0.1", _gateway.HttpPort));
+        _gateway.SendHost(Host, HostStatus.Types.Source.None, hasCertificate: false);
+        await _gateway.StartAsync();
+
+        Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync("http://shop.example/"));
+        Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync("http://shop.example/"));
+
+        Assert.Contains("service shop return to a gateway", Assert.Single(_gateway.Log.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Request_FromATaskThatCopiesHeaders_IsNoLoop()
+    {
+        await StartAsync(await _gateway.AddServerAsync(static http => http.Response.WriteAsync(http.Request.Headers["CDN-Loop"].ToString())));
+        _gateway.Http.DefaultRequestHeaders.Add("CDN-Loop", "swarm-gateway");
+
+        Assert.Equal("swarm-gateway, swarm-gateway", await _gateway.Http.GetStringAsync(Url));
+    }
+
     private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
 
     private static Task EchoBodyAsync(HttpContext http) => http.Request.Body.CopyToAsync(http.Response.Body);
