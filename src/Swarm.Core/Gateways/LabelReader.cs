@@ -67,7 +67,7 @@ internal static class LabelReader
             string? rule = !name.StartsWith(GatewayLabels.Prefix, StringComparison.Ordinal) ? null : name switch
             {
                 GatewayLabels.Host => SplitHosts(labels).FirstOrDefault(static h => !IsHost(h)) is { } wrong
-                    ? $"'{wrong}' is not a host name. Separate several names by commas" : null,
+                    ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}" : null,
                 GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
                 GatewayLabels.Port => value.Length > 0 ? null : "use the name or number of a port",
                 GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
@@ -99,18 +99,26 @@ internal static class LabelReader
     private static string[] SplitHosts(MapField<string, string> labels) =>
         [.. Get(labels, GatewayLabels.Host)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
 
-    // Each name has one spelling: Punycode, as in DNS and in certificates.
-    private static string ToAscii(string host)
+    // Each name has one spelling: Punycode, as in DNS and in certificates, without a dot at the end.
+    private static string ToAscii(string name)
     {
+        string host = name.TrimEnd('.');
         try
         {
-            return Ascii.IsValid(host) ? host : new IdnMapping().GetAscii(host);
+            return Ascii.IsValid(host) || !host.All(IsNormalised) ? host : new IdnMapping().GetAscii(host);
         }
         catch (ArgumentException)
         {
             return host;
         }
     }
+
+    // With invariant globalization, .NET does not normalise names. So only these letters are accepted: in lower case, IDNA does not change them.
+    private static bool IsNormalised(char c) => char.IsAscii(c) || (char.IsLetter(c) && (int)c
+        is (>= 0xdf and <= 0x17e and not (0x130 or 0x133 or 0x140 or 0x149)) or 0x219 or 0x21b // Latin
+        or (>= 0x3ac and <= 0x3ce) or (>= 0x430 and <= 0x45f) or 0x491 // Greek, Cyrillic
+        or (>= 0x5d0 and <= 0x5ea) or (>= 0x621 and <= 0x63a) or (>= 0x641 and <= 0x64a) // Hebrew, Arabic
+        or (>= 0x3041 and <= 0x3096) or (>= 0x30a1 and <= 0x30fc) or (>= 0x4e00 and <= 0x9fff) or (>= 0xac00 and <= 0xd7a3)); // East Asia
 
     private static bool IsHost(string host) => Ascii.IsValid(host)
         && Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host) != UriHostNameType.Unknown;

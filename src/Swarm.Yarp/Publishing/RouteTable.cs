@@ -46,6 +46,7 @@ internal sealed class RouteTable<T>
     /// <returns>The route. Null if no service is published there.</returns>
     public T? Find(string host, PathString path)
     {
+        host = host.TrimEnd('.');
         if (Find(host, path, out T? route))
         {
             return route;

@@ -37,6 +37,7 @@ internal sealed class GatewayCertificates(CallInvoker managers, TimeProvider tim
     /// <param name="host">The name. .NET has decoded its Punycode.</param>
     public ServedHost? Find(string host)
     {
+        host = host.TrimEnd('.');
         try
         {
             host = Ascii.IsValid(host) ? host : new IdnMapping().GetAscii(host);

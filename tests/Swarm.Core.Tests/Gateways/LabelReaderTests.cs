@@ -32,6 +32,18 @@ public sealed class LabelReaderTests
     }
 
     [Theory]
+    [InlineData("M\u00dcnchen.example.")]
+    [InlineData("XN--mnchen-3ya.example.")]
+    public void TryRead_AnotherSpelling_IsTheSameName(string host)
+    {
+        Assert.True(LabelReader.TryRead(With((GatewayLabels.Host, host)), out PublishedService? published, out _));
+
+        Assert.Equal("xn--mnchen-3ya.example", published.Hosts);
+    }
+
+    [Theory]
+    [InlineData(GatewayLabels.Host, "\uff53hop.example", "Write it in Punycode")]
+    [InlineData(GatewayLabels.Host, "mu\u0308nchen.example", "Write it in Punycode")]
     [InlineData(GatewayLabels.Host, "", "'' is not a host name")]
     [InlineData(GatewayLabels.Host, "a.example b.example", "'a.example b.example' is not a host name")]
     [InlineData(GatewayLabels.Path, "api", "for example /api")]

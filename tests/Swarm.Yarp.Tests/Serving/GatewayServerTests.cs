@@ -305,6 +305,26 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal("swarm-gateway, swarm-gateway", await _gateway.Http.GetStringAsync(Url));
     }
 
+    [Fact]
+    public async Task Request_NameWithADotAtTheEnd_IsRedirected()
+    {
+        await StartAsync(await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
+        _gateway.Http.DefaultRequestHeaders.Host = "SHOP.example.";
+
+        Assert.Equal(HttpStatusCode.PermanentRedirect, await _gateway.GetStatusAsync("http://shop.example/"));
+    }
+
+    [Fact]
+    public async Task Request_NameWithADotAtTheEnd_FindsItsRoute()
+    {
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
+        _gateway.SendHost(Host, HostStatus.Types.Source.None, hasCertificate: false);
+        await _gateway.StartAsync();
+        _gateway.Http.DefaultRequestHeaders.Host = "SHOP.example.";
+
+        Assert.Equal("task", await _gateway.Http.GetStringAsync("http://shop.example/"));
+    }
+
     private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
 
     private static Task EchoBodyAsync(HttpContext http) => http.Request.Body.CopyToAsync(http.Response.Body);
