@@ -116,6 +116,21 @@ internal sealed class GatewayServer(
         }
     }
 
+    private static Task RemoveForgedHeadersAsync(HttpContext context, RequestDelegate next)
+    {
+        foreach (string name in context.Request.Headers.Keys.ToArray())
+        {
+            // Servers with the conventions of CGI do not distinguish these characters.
+            string usual = name.Replace('_', '-').Replace('.', '-');
+            if (usual.StartsWith("X-Forwarded-", StringComparison.OrdinalIgnoreCase) || usual.Equals("X-Real-IP", StringComparison.OrdinalIgnoreCase))
+            {
+                context.Request.Headers.Remove(name);
+            }
+        }
+
+        return next(context);
+    }
+
     private static void Listen(KestrelServerOptions kestrel, IPEndPoint address, Action<ListenOptions> configure)
     {
         if (address.Address.Equals(IPAddress.IPv6Any))
@@ -174,6 +189,7 @@ internal sealed class GatewayServer(
         app.UseRouting();
         app.MapReverseProxy(proxy =>
         {
+            proxy.Use(RemoveForgedHeadersAsync);
             proxy.Use(StopLoopAsync);
             proxy.Use(traffic.InvokeAsync);
             proxy.UseSessionAffinity().UseLoadBalancing().UsePassiveHealthChecks();

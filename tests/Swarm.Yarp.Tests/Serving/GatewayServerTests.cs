@@ -325,6 +325,16 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal("task", await _gateway.Http.GetStringAsync("http://shop.example/"));
     }
 
+    [Fact]
+    public async Task Request_WithOtherFormsOfForgedHeaders_LosesThem()
+    {
+        string[] names = ["X_Forwarded_For", "X_Real_IP", "X-Forwarded-Port", "x-forwarded-ssl", "X_Other"];
+        await StartAsync(await _gateway.AddServerAsync(http => http.Response.WriteAsync(string.Join(' ', names.Where(http.Request.Headers.ContainsKey)))));
+        Array.ForEach(names, name => _gateway.Http.DefaultRequestHeaders.Add(name, "forged"));
+
+        Assert.Equal("X_Other", await _gateway.Http.GetStringAsync(Url));
+    }
+
     private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
 
     private static Task EchoBodyAsync(HttpContext http) => http.Request.Body.CopyToAsync(http.Response.Body);
