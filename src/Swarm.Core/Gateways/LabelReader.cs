@@ -69,7 +69,7 @@ internal static class LabelReader
                 GatewayLabels.Host => SplitHosts(labels).FirstOrDefault(static h => !IsHost(h)) is { } wrong
                     ? $"'{wrong}' is not a host name. {(Ascii.IsValid(wrong) ? "Separate several names by commas" : "Write it in Punycode")}" : null,
                 GatewayLabels.Path => IsPath(value) ? null : "use the first segments of the path, for example /api",
-                GatewayLabels.Port => value.Length > 0 ? null : "use the name or number of a port",
+                GatewayLabels.Port => IsPort(value) ? null : "use the name or number of a port. Numbers are from 1 to 65535",
                 GatewayLabels.Protocol => _protocols.Contains(value) ? null : $"use {string.Join(", ", _protocols)}",
                 GatewayLabels.StripPath or GatewayLabels.Sticky or GatewayLabels.OpenPort => bool.TryParse(value, out _) ? null : "use true or false",
                 GatewayLabels.Certificate => value.Length > 0 ? null : $"use the name of a secret, or {GatewayLabels.NoCertificate}",
@@ -122,6 +122,8 @@ internal static class LabelReader
 
     private static bool IsHost(string host) => Ascii.IsValid(host)
         && Uri.CheckHostName(host.StartsWith(Wildcard, StringComparison.Ordinal) ? host[Wildcard.Length..] : host) != UriHostNameType.Unknown;
+
+    private static bool IsPort(string port) => !port.TrimStart('-').All(char.IsAsciiDigit) || LabelValues.ParseNumber(port, ushort.MaxValue) > 0;
 
     private static bool IsPath(string path) => path.StartsWith('/') && !path.AsSpan().ContainsAny("?#*{} ");
 }

@@ -26,6 +26,7 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
     public const string PageLabel = "swarm.scale.metrics-page";
 
     private const int MaxTargets = 8;
+    private const string LabelPrefix = "swarm.scale.";
     private const string GatewayLabelPrefix = "swarm.gateway.";
 
     /// <summary>Gets whether the nodes must count the connections to the service.</summary>
@@ -113,6 +114,21 @@ internal sealed record ScalingSettings(int Min, int Max, IReadOnlyList<ScalingTa
         LabelValues.Require(
             settings.Min > 0 || spec.Endpoint?.Ports.Any(p => PublishOptions.Get(spec.Annotations, p).IsLocal) != true,
             "a port with local=true cannot start the service, because the task can start on another node: remove local=true, or use a minimum of 1");
+    }
+
+    /// <summary>Rejects misspelled labels. Only new and changed labels are checked, because earlier versions accepted all labels.</summary>
+    /// <exception cref="SwarmException">InvalidArgument: the message lists the labels.</exception>
+    public static void RequireKnownLabels(ServiceSpec spec, ServiceSpec? stored)
+    {
+        foreach ((string name, string value) in spec.Annotations.Labels)
+        {
+            if (name.StartsWith(LabelPrefix, StringComparison.Ordinal) && name is not (ReplicasLabel or OnLabel or WindowLabel or PageLabel))
+            {
+                LabelValues.Require(
+                    LabelValues.Find(stored?.Annotations, name) == value,
+                    $"there is no label {name}: use {ReplicasLabel}, {OnLabel}, {WindowLabel} or {PageLabel}");
+            }
+        }
     }
 
     private static (int Min, int Max) ParseRange(string text)

@@ -119,6 +119,7 @@ internal sealed class ControlService : Control.ControlBase
             {
                 PortChecks.RequireUnreserved(tx, _managers.Members, request.Spec, stored: null);
                 GatewayChecks.Check(tx, context, request.Spec, stored: null);
+                ScalingSettings.RequireKnownLabels(request.Spec, stored: null);
                 return ServiceCommands.Create(tx, request.Spec);
             },
             static (Service o) => new CreateServiceResponse { Service = o });
@@ -142,6 +143,7 @@ internal sealed class ControlService : Control.ControlBase
                 string name = Read<Service>(tx, request.ServiceId).Spec.Annotations.Name;
                 ControlRules.ServiceRename.Require(rollback || request.Spec.Annotations.Name == name);
                 Service stored = ReadForUpdate<Service>(tx, request.ServiceId, request.ServiceVersion);
+                ScalingSettings.RequireKnownLabels(rollback ? stored.Spec : request.Spec, stored.Spec);
                 Service updated = rollback ? ServiceCommands.RollBack(tx, stored) : ServiceCommands.Update(tx, stored, request.Spec);
                 PortChecks.RequireUnreserved(tx, _managers.Members, updated.Spec, stored.Spec);
                 GatewayChecks.Check(tx, context, updated.Spec, stored);

@@ -49,6 +49,8 @@ public sealed class LabelReaderTests
     [InlineData(GatewayLabels.Path, "api", "for example /api")]
     [InlineData(GatewayLabels.Path, "/api/*", "for example /api")]
     [InlineData(GatewayLabels.Port, "", "name or number")]
+    [InlineData(GatewayLabels.Port, "0", "from 1 to 65535")]
+    [InlineData(GatewayLabels.Port, "99999", "from 1 to 65535")]
     [InlineData(GatewayLabels.Protocol, "tcp", "use http, https, h2c")]
     [InlineData(GatewayLabels.Sticky, "yes", "use true or false")]
     [InlineData("swarm.gateway.hosts", "a.example", "there is no such label. All labels are: swarm.gateway.host,")]

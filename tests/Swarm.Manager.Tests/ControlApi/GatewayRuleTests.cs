@@ -114,6 +114,22 @@ public sealed class GatewayRuleTests
     }
 
     [Fact]
+    public async Task Service_MisspelledLabelOfScaling_IsRejectedOnlyIfItChanges()
+    {
+        const string Label = "swarm.scale.replica";
+        using ControlHarness harness = await StartAsync();
+        Service earlier = await harness.PutAsync(new Service { Id = "earlier", Spec = Published("earlier", "old.example", Label, "1..2") });
+
+        Exception created = await Assert.ThrowsAnyAsync<Exception>(() => harness.CreateServiceAsync(Published("shop", "shop.example", Label, "1..2")));
+        Exception updated = await Assert.ThrowsAnyAsync<Exception>(
+            () => harness.UpdateServiceAsync(earlier, static s => s.Annotations.Labels[Label] = "1..3"));
+        await harness.UpdateServiceAsync(earlier, static s => s.Replicated.Replicas = 3);
+
+        Assert.Contains($"there is no label {Label}: ", created.Message, StringComparison.Ordinal);
+        Assert.Contains($"there is no label {Label}: ", updated.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task HostTaken_Accepted()
     {
         using ControlHarness harness = await StartAsync();
