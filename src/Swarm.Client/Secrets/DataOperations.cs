@@ -189,6 +189,14 @@ public abstract class DataOperations<T, TSpec, TFilters> : ObjectOperations<T, T
         {
             IReadOnlyList<T> versions = await ListVersionsAsync(reference, cancellationToken);
             T latest = versions[^1];
+            if (latest is Secret { Internal: true })
+            {
+                throw new SwarmException(
+                    SwarmErrorCode.InvalidArgument,
+                    $"the cluster manages the secret {latest.Name}, so you cannot update it: to replace its key, remove it. "
+                        + $"To use your own certificate, set the label {GatewayLabels.Certificate} of the service");
+            }
+
             DataVersion next = DataVersion.GetNext(versions);
             if (!SwarmNames.IsSecretName(next.ObjectName))
             {

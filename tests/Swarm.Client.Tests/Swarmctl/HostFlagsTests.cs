@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.CommandLine;
 using Swarm.Api;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Samples.Swarmctl;
 
@@ -35,6 +36,29 @@ public sealed class HostFlagsTests
         Assert.Equal("a.example", Map(Process + "a.example", static f => f.ForCreate).Create().Annotations.Labels[GatewayLabels.Host]);
         SwarmException error = Assert.Throws<SwarmException>(Map(Process + "db:10.0.0.5", static f => f.ForCreate).Create);
         Assert.Contains("works only for containers", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Create_UrlAsHost_SaysWhatToUse()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+
+        CtlResult result = await manager.CtlAsync("service", "create", "--name", "shop", "--image", "shop", "--host", "https://a.example");
+
+        Assert.Contains("use only the host name of the URL", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task SecretUpdate_CertificateOfTheCluster_NamesTheReason()
+    {
+        await using TestManager manager = await TestManager.StartAsync();
+        var spec = new SecretSpec { Annotations = new Annotations { Name = "https:a.example" } };
+        await manager.PutAsync(new Secret { Id = "certificate", Spec = spec, Internal = true });
+        manager.Input = "new";
+
+        CtlResult result = await manager.CtlAsync("secret", "update", "https:a.example");
+
+        Assert.Contains("the cluster manages the secret https:a.example", result.Error, StringComparison.Ordinal);
     }
 
     private static ServiceSpecMapper Map(string line, Func<ServiceFlags, IEnumerable<Symbol>> select)

@@ -66,7 +66,9 @@ internal sealed class HostFlags
         }
     }
 
-    private static string Parse(string text) => text.Contains(':', StringComparison.Ordinal) ? TaskText.ParseHost(text)
+    private static string Parse(string text) => text.Contains("://", StringComparison.Ordinal)
+        ? throw new SwarmException(SwarmErrorCode.InvalidArgument, "use only the host name of the URL, such as shop.example.com")
+        : text.Contains(':', StringComparison.Ordinal) ? TaskText.ParseHost(text)
         : text.Contains('.', StringComparison.Ordinal) && !IsLine(text) ? text
         : throw new SwarmException(SwarmErrorCode.InvalidArgument, "use a host name such as shop.example.com, or NAME:ADDRESS such as database:10.0.0.5");
 
