@@ -16,7 +16,7 @@ internal sealed class LoadTable
     // Nodes report every 5 s.
     private static readonly TimeSpan MaxAge = TimeSpan.FromSeconds(15);
 
-    // The kernel of a DOWN node can still forward connections. But a dead node must not keep a service for ever.
+    // The kernel of a DOWN node can still forward connections. But a dead node must not keep a service forever.
     private static readonly TimeSpan DownTime = TimeSpan.FromMinutes(5);
     private static readonly TimeSpan DownTimeWithConnections = TimeSpan.FromHours(1);
 
