@@ -171,7 +171,7 @@ public sealed class ScalingTests
         string worker = cluster.Nodes[1].Id;
         await cluster.KillAsync(cluster.Nodes[1]);
         await cluster.WaitUntilAsync("the worker is down", s => s.Get<Node>(worker)!.Status.State == NodeStatus.Types.State.Down);
-        Service web = await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.port", "80"));
+        Service web = await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.path", "/"));
         await cluster.AdvanceAsync(3 * Window);
         Assert.Equal(1UL, Scaling(cluster).Replicas);
 

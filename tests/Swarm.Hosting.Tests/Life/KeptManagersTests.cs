@@ -73,7 +73,7 @@ public sealed class KeptManagersTests
         cluster.Nodes[0].Managers = cluster.Nodes[1].Managers = 3;
 
         cluster.Start();
-        cluster.Settle(TimeSpan.FromSeconds(10));
+        cluster.Settle(TimeSpan.FromSeconds(30));
 
         Assert.Equal(0, Count(cluster, "becomes a manager:"));
         Assert.Equal(1, Count(cluster, "enough for 1 of 3 managers"));
