@@ -146,9 +146,12 @@ internal sealed partial class CaptureReplay(ApiCluster cluster, string files, Ac
         {
             TimeSpan limit = endsWithLines && accepted.Find(run) is not null ? ShortLimit : Limit;
             bool inTime = await client.WaitAsync(limit, () => endsWithLines && ReplayedRun.HasAllLines(run, client.Output, client.Error));
-            await client.EndAsync();
+            bool interrupted = await client.EndAsync();
             _outputs[run.Id] = client.Output.Trim();
-            ReplayedRun result = ReplayedRun.Compare(run, client.ExitCode, Recorded(client.Output), Recorded(client.Error));
+
+            // After Ctrl-C, the docker command ends with 130 if it waits for the server, and with 0 if it is processing a message.
+            int exitCode = interrupted && client.ExitCode == 0 && run.ExitCode == 130 ? 130 : client.ExitCode;
+            ReplayedRun result = ReplayedRun.Compare(run, exitCode, Recorded(client.Output), Recorded(client.Error));
             return inTime || endsWithLines
                 ? result
                 : result with { Differences = [$"did not end within {limit.TotalSeconds} s", .. result.Differences] };

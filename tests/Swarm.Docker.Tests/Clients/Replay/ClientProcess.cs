@@ -82,9 +82,11 @@ internal sealed partial class ClientProcess : IDisposable
     }
 
     /// <summary>Presses Ctrl-C if the client still runs, and waits until it ends.</summary>
-    public async Task EndAsync()
+    /// <returns>False if the client had already ended.</returns>
+    public async Task<bool> EndAsync()
     {
-        if (!_ended.IsCompleted)
+        bool runs = !_ended.IsCompleted;
+        if (runs)
         {
             _ = Kill(_process.Id, Interrupt);
             if (!await WaitAsync(TestLimits.Hang, static () => false))
@@ -94,6 +96,7 @@ internal sealed partial class ClientProcess : IDisposable
         }
 
         await _ended;
+        return runs;
     }
 
     public void Dispose()
