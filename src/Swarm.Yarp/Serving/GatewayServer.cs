@@ -131,6 +131,13 @@ internal sealed class GatewayServer(
         return next(context);
     }
 
+    private static int CountHops(HttpRequest request) =>
+        request.Headers[LoopHeader].ToString().Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName);
+
+    // A task that copies the headers into a request for another service uses another host name.
+    private static bool HasReturned(HttpRequest request) => CountHops(request) > 0
+        && string.Equals(request.Headers["X-Forwarded-Host"].ToString(), request.Headers.Host.ToString(), StringComparison.OrdinalIgnoreCase);
+
     private static void Listen(KestrelServerOptions kestrel, IPEndPoint address, Action<ListenOptions> configure)
     {
         if (address.Address.Equals(IPAddress.IPv6Any))
@@ -224,6 +231,12 @@ internal sealed class GatewayServer(
             context.Response.ContentType = "application/octet-stream";
             await context.Response.WriteAsync(response);
         }
+        else if (host?.Certificate is not null && HasReturned(request))
+        {
+            // A redirect would make the client repeat its request forever. Clients can forge the headers, so no task may get this request.
+            context.Items[LoopName] = true;
+            await forward(context);
+        }
         else if (host?.Certificate is not null)
         {
             // A client that uses the default port can be behind a router that translates both ports.
@@ -240,7 +253,7 @@ internal sealed class GatewayServer(
     private Task StopLoopAsync(HttpContext context, RequestDelegate next)
     {
         string hops = context.Request.Headers[LoopHeader].ToString();
-        if (hops.Split(',', StringSplitOptions.TrimEntries).Count(static hop => hop == LoopName) < MaxHops)
+        if (CountHops(context.Request) < MaxHops && !context.Items.ContainsKey(LoopName))
         {
             context.Request.Headers[LoopHeader] = hops.Length == 0 ? LoopName : $"{hops}, {LoopName}";
             return next(context);

@@ -283,17 +283,32 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal(HttpStatusCode.ServiceUnavailable, await _gateway.GetStatusAsync("http://shop.example/"));
     }
 
-    [Fact]
-    public async Task Request_TaskIsTheGatewayItself_EndsAndIsReportedOnce()
+    [Theory]
+    [InlineData("http://shop.example/", false)]
+    [InlineData(Url, true)]
+    public async Task Request_TaskIsTheGatewayItself_EndsAndIsReportedOnce(string url, bool hasCertificate)
     {
         _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], new SwarmEndpoint("self", "127.0.0.1", _gateway.HttpPort));
-        _gateway.SendHost(Host, HostStatus.Types.Source.None, hasCertificate: false);
+        _gateway.SendHost(Host, hasCertificate: hasCertificate);
         await _gateway.StartAsync();
 
-        Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync("http://shop.example/"));
-        Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync("http://shop.example/"));
+        Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync(url));
+        Assert.Equal(HttpStatusCode.LoopDetected, await _gateway.GetStatusAsync(url));
 
         Assert.Contains("service shop return to a gateway", Assert.Single(_gateway.Log.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("swarm-gateway", Host, HttpStatusCode.LoopDetected)]
+    [InlineData("swarm-gateway", "other.example", HttpStatusCode.PermanentRedirect)]
+    [InlineData("other-proxy", Host, HttpStatusCode.PermanentRedirect)]
+    public async Task Http_WithTheHeadersOfAProxy_NeverReachesATaskThatNeedsHttps(string proxy, string forwardedHost, HttpStatusCode expected)
+    {
+        await StartAsync(await _gateway.AddServerAsync(static http => http.Response.WriteAsync("task")));
+        _gateway.Http.DefaultRequestHeaders.Add("CDN-Loop", proxy);
+        _gateway.Http.DefaultRequestHeaders.Add("X-Forwarded-Host", forwardedHost);
+
+        Assert.Equal(expected, await _gateway.GetStatusAsync("http://shop.example/"));
     }
 
     [Fact]
