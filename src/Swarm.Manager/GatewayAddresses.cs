@@ -25,6 +25,16 @@ internal static class GatewayAddresses
         return null;
     }
 
+    /// <summary>Finds the host names with their paths that both a new service and an existing service have, and the names of both.</summary>
+    public static IEnumerable<(string Address, string Added, string Existing)> FindShared(IEnumerable<Service> added, IEnumerable<Service> existing)
+    {
+        static IEnumerable<(string Address, string Name)> Read(IEnumerable<Service> services) =>
+            LabelReader.ReadAll(services).SelectMany(GetAddresses, static (service, address) => (address, service.Name));
+
+        return Read(added).Join(
+            Read(existing), static a => a.Address, static e => e.Address, static (a, e) => (a.Address, a.Name, e.Name), StringComparer.OrdinalIgnoreCase);
+    }
+
     /// <summary>Gets a copy of a spec with the labels for gateways that a service has now.</summary>
     public static ServiceSpec KeepLabels(ServiceSpec spec, Service stored) => spec.WithAnnotations(spec.Annotations.WithLabels(
         [.. spec.Annotations.Labels.Except(LabelReader.GetLabels(spec.Annotations)), .. LabelReader.GetLabels(stored.Spec?.Annotations)]));

@@ -35,6 +35,7 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
 
         RequireRestoreAllowed(state, cluster);
         RequireValidObjects(state, missing);
+        RequireFreeAddresses(state, missing);
         bool withSettings = resumes || !merge;
         List<IStoreObject[]> chunks = Chunks(missing);
         int settingsBytes = withSettings ? cluster.CalculateSize() + (set.Settings?.CalculateSize() ?? 0) : 0;
@@ -78,6 +79,7 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
             RequireRestoreAllowed(tx, cluster);
         }
 
+        RequireFreeAddresses(tx, objects);
         ulong made = 0;
         foreach (IStoreObject o in objects)
         {
@@ -174,6 +176,20 @@ internal sealed class RestoreRun(StoreWriter writer, RestoreSet set, bool merge,
             throw new SwarmException(
                 SwarmErrorCode.FailedPrecondition,
                 $"the backup cannot be added to this cluster: {rejection}. Nothing was restored");
+        }
+    }
+
+    // Earlier versions accepted services with the same address. So the services of the backup are not compared with each other.
+    private void RequireFreeAddresses(IStoreReader state, IStoreObject[] objects)
+    {
+        HashSet<string> inBackup = new(set.Objects.OfType<Service>().Select(static s => s.Id), StringComparer.Ordinal);
+        IEnumerable<Service> others = state.All<Service>().Where(s => !inBackup.Contains(s.Id));
+        if (GatewayAddresses.FindShared(objects.OfType<Service>(), others).FirstOrDefault() is { Address: not null } shared)
+        {
+            throw new SwarmException(
+                SwarmErrorCode.FailedPrecondition,
+                $"service {shared.Added} of the backup needs {shared.Address}, but service {shared.Existing} is already published there. "
+                    + $"Change the host name or path of {shared.Existing} first, or restore into a new cluster");
         }
     }
 

@@ -256,6 +256,30 @@ public sealed class BackupServiceTests
     }
 
     [Fact]
+    public async Task Restore_ClusterHasTheHostNameAndPath_ChangesNothing()
+    {
+        await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [.. RandomStore.Objects(6), Published("shop", "/api")]);
+        await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [Published("own", "/API/")], Chunks);
+        StoreView before = to.State;
+
+        await RejectedAsync(
+            to, await from.SaveAsync(), SwarmErrorCode.FailedPrecondition, "shop of the backup needs shop.example/api, but service own is", merge: true);
+
+        Assert.Same(before, to.State);
+    }
+
+    [Fact]
+    public async Task Restore_AddressIsSharedOnlyInTheBackup_AddsTheMissingService()
+    {
+        await using BackupWorld from = await BackupWorld.StartAsync(RandomStore.Cluster("old-one"), [Published("shop", "/api"), Published("twin", "/api")]);
+        await using BackupWorld to = await BackupWorld.StartAsync(RandomStore.Cluster("new"), [Published("shop", "/api"), Published("own", "/other")]);
+
+        RestoreResponse response = await to.RestoreAsync(await from.SaveAsync(), merge: true);
+
+        Assert.Equal((1UL, 1UL), (response.Restored, response.Present));
+    }
+
+    [Fact]
     public async Task Restore_OfAnotherBackupThanTheOneBrokenOff_IsRejected()
     {
         Cluster marked = RandomStore.Cluster("new");
@@ -358,6 +382,15 @@ public sealed class BackupServiceTests
         Assert.Throws<ArgumentException>(new BackupOptions { MaxEntryBytes = 2 * 1024 * 1024 }.Validate);
         Assert.Throws<ArgumentException>(new BackupOptions { MaxRestoreBytes = 0 }.Validate);
     }
+
+    private static Service Published(string name, string path) => new()
+    {
+        Id = name,
+        Spec = new ServiceSpec
+        {
+            Annotations = new Annotations { Name = name, Labels = { [GatewayLabels.Host] = "shop.example", [GatewayLabels.Path] = path } },
+        },
+    };
 
     private static async Task RejectedAsync(BackupWorld to, IEnumerable<BackupPart> parts, SwarmErrorCode code, string message, bool merge = false)
     {
