@@ -32,11 +32,13 @@ internal sealed class AcmeClient : IDisposable
 
     private const int MaxRejectedNonces = 40;
     private const int MaxFailedReads = 8;
+    private const int MaxFinalizeAttempts = 3;
     private const int MaxResponseBytes = 256 * 1024;
     private const int MaxDetail = 400;
     private const string ErrorPrefix = "urn:ietf:params:acme:error:";
 
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan ResponseTimeout = TimeSpan.FromMinutes(1);
 
     private readonly ECDsa _account = ECDsa.Create();
     private readonly AcmeSettings _settings;
@@ -167,11 +169,39 @@ internal sealed class AcmeClient : IDisposable
         names.AddDnsName(host);
         request.CertificateExtensions.Add(names.Build(critical: true));
         JsonNode order = await PollAsync(orderUrl, "pending");
-        await PostAsync(Text(order, "finalize"), new JsonObject { ["csr"] = Base64Url.EncodeToString(request.CreateSigningRequest()) });
+        await FinalizeAsync(orderUrl, Text(order, "finalize"), Base64Url.EncodeToString(request.CreateSigningRequest()));
         order = await RepeatAsync(() => PollAsync(orderUrl, "processing", "ready"));
         return Text(order, "status") == "valid"
             ? $"{(await RepeatAsync(() => PostAsync(Text(order, "certificate"), null))).Body.TrimEnd()}\n{key.ExportPkcs8PrivateKeyPem()}\n"
             : throw Failure($"the authority has not issued the certificate: {Detail(order["error"])}");
+    }
+
+    // Only the order shows whether the authority has accepted a request whose response is lost. A rejection can also hide a success: it can
+    // come from a proxy, or an earlier attempt has arrived late.
+    private async Task FinalizeAsync(string orderUrl, string url, string csr)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                await PostAsync(url, new JsonObject { ["csr"] = csr });
+                return;
+            }
+            catch (Exception e) when (e is HttpRequestException || (e is SwarmException && _retryAfter <= TimeSpan.Zero))
+            {
+                bool isLost = e is HttpRequestException;
+                string status = Text(await RepeatAsync(() => PollAsync(orderUrl)), "status");
+                if (status is "processing" or "valid" || (isLost && status != "ready"))
+                {
+                    return;
+                }
+
+                if (!isLost || attempt == MaxFinalizeAttempts)
+                {
+                    throw;
+                }
+            }
+        }
     }
 
     // The certificate already counts for the limits of the authority. So a short failure must not discard it.
@@ -283,7 +313,7 @@ internal sealed class AcmeClient : IDisposable
 
     private async Task<Response> SendAsync(HttpRequestMessage request)
     {
-        using HttpResponseMessage response = await _http.SendAsync(request, _cancellation);
+        using HttpResponseMessage response = await SendWithTimeoutAsync(request);
         HttpResponseHeaders headers = response.Headers;
         _nonce = headers.TryGetValues("Replay-Nonce", out IEnumerable<string>? nonces) ? nonces.First() : null;
         _retryAfter = response.IsSuccessStatusCode
@@ -291,6 +321,21 @@ internal sealed class AcmeClient : IDisposable
         string body = await response.Content.ReadAsStringAsync(_cancellation);
         bool isProblem = response.Content.Headers.ContentType?.MediaType == "application/problem+json" && body.Length > 0;
         return new Response(response.StatusCode, body, headers.Location, headers.Date, isProblem ? JsonNode.Parse(body) : null);
+    }
+
+    // A connection can fail without an error. Then enough time must remain to repeat the request.
+    private async Task<HttpResponseMessage> SendWithTimeoutAsync(HttpRequestMessage request)
+    {
+        using var limit = new CancellationTokenSource(ResponseTimeout, _time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _cancellation);
+        try
+        {
+            return await _http.SendAsync(request, either.Token);
+        }
+        catch (OperationCanceledException) when (!_cancellation.IsCancellationRequested)
+        {
+            throw new HttpRequestException($"no response in {ResponseTimeout.TotalSeconds:0} seconds");
+        }
     }
 
     private Response RequireSuccess(Response response) => (int)response.Status is >= 200 and < 300 ? response : throw Failure(

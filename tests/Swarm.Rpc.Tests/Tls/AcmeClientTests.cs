@@ -11,6 +11,8 @@ public sealed class AcmeClientTests : IDisposable
 {
     private readonly string _url = $"http://127.0.0.1:{TestPorts.Take()}/";
     private readonly HttpListener _authority = new();
+    private readonly List<string?> _paths = [];
+    private NoDelays? _time;
 
     public void Dispose() => _authority.Close();
 
@@ -51,10 +53,7 @@ public sealed class AcmeClientTests : IDisposable
     public async Task Order_PollAndDownloadFailOnce_KeepsTheCertificate()
     {
         Task<AcmeResult> order = StartAsync("2030-01-01T00:00:00Z");
-        await RespondAsync(200, $$"""{"newNonce":"{{_url}}nonce","newAccount":"{{_url}}account","newOrder":"{{_url}}order"}""");
-        await RespondAsync(201, "{}");
-        await RespondAsync(201, "{}");
-        await RespondAsync(200, $$"""{"status":"ready","finalize":"{{_url}}finalize"}""");
+        await RespondUntilFinalizeAsync();
         await RespondAsync(200, "{}");
 
         await RespondAsync(503, "{}");
@@ -65,24 +64,117 @@ public sealed class AcmeClientTests : IDisposable
         Assert.StartsWith("issued\n", (await order).Pem, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("processing")]
+    [InlineData("valid")]
+    public async Task Order_ResponsesAreLost_KeepsTheCertificate(string status)
+    {
+        Task<AcmeResult> order = StartAsync("2030-01-01T00:00:00Z");
+        await RespondUntilFinalizeAsync();
+
+        await LoseResponseAsync();
+        await LoseResponseAsync();
+        await RespondWithOrderAsync(status);
+        await RespondWithOrderAsync("valid");
+        await LoseResponseAsync();
+        await RespondAsync(200, "issued");
+
+        Assert.StartsWith("issued\n", (await order).Pem, StringComparison.Ordinal);
+        Assert.Equal("/finalize /created /created /created /certificate /certificate", string.Join(' ', _paths));
+    }
+
+    [Fact]
+    public async Task Order_FinalizeArrivesLate_KeepsTheCertificate()
+    {
+        Task<AcmeResult> order = StartAsync("2030-01-01T00:00:00Z");
+        await RespondUntilFinalizeAsync();
+
+        await ReceiveAsync();
+        _time!.Advance(TimeSpan.FromMinutes(1));
+        await RespondWithOrderAsync("ready");
+        await RespondAsync(403, """{"type":"urn:ietf:params:acme:error:orderNotReady"}""", retryAfter: "0");
+        await RespondWithOrderAsync("processing");
+        await RespondWithOrderAsync("valid");
+        await RespondAsync(200, "issued");
+
+        Assert.StartsWith("issued\n", (await order).Pem, StringComparison.Ordinal);
+        Assert.Equal("/finalize /created /finalize /created /created /certificate", string.Join(' ', _paths));
+    }
+
+    [Fact]
+    public async Task Order_FinalizeNeverArrives_EndsAfterThreeAttempts()
+    {
+        Task<AcmeResult> order = StartAsync("2030-01-01T00:00:00Z");
+        await RespondUntilFinalizeAsync();
+
+        for (int i = 0; i < 3; i++)
+        {
+            await LoseResponseAsync();
+            await RespondWithOrderAsync("ready");
+        }
+
+        Assert.StartsWith("the leader cannot reach the authority", (await order).Error, StringComparison.Ordinal);
+        Assert.Equal("/finalize /created /finalize /created /finalize /created", string.Join(' ', _paths));
+    }
+
+    [Fact]
+    public async Task Order_FinalizeIsRejected_ReturnsTheReason()
+    {
+        Task<AcmeResult> order = StartAsync("2030-01-01T00:00:00Z");
+        await RespondUntilFinalizeAsync();
+
+        await RespondAsync(400, """{"detail":"wrong key"}""", retryAfter: "0");
+        await RespondWithOrderAsync("ready");
+
+        Assert.EndsWith("status 400: wrong key", (await order).Error, StringComparison.Ordinal);
+    }
+
     private Task<AcmeResult> StartAsync(string now)
     {
         _authority.Prefixes.Add(_url);
         _authority.Start();
-        var time = new NoDelays(DateTimeOffset.Parse(now, System.Globalization.CultureInfo.InvariantCulture));
-        return AcmeClient.OrderAsync(new AcmeSettings(_url, "", ""), AcmeClient.CreateAccountKey(), "shop.example", time, default).WaitAsync(TestLimits.Hang);
+        _time = new NoDelays(DateTimeOffset.Parse(now, System.Globalization.CultureInfo.InvariantCulture));
+        return AcmeClient.OrderAsync(new AcmeSettings(_url, "", ""), AcmeClient.CreateAccountKey(), "shop.example", _time, default).WaitAsync(TestLimits.Hang);
+    }
+
+    private async Task RespondUntilFinalizeAsync()
+    {
+        await RespondAsync(200, $$"""{"newNonce":"{{_url}}nonce","newAccount":"{{_url}}account","newOrder":"{{_url}}order"}""");
+        await RespondAsync(201, "{}");
+        await RespondAsync(201, "{}");
+        await RespondWithOrderAsync("ready");
+        _paths.Clear();
+    }
+
+    private Task RespondWithOrderAsync(string status) =>
+        RespondAsync(200, $$"""{"status":"{{status}}","finalize":"{{_url}}finalize","certificate":"{{_url}}certificate"}""");
+
+    private async Task<HttpListenerResponse> ReceiveAsync()
+    {
+        HttpListenerContext context = await _authority.GetContextAsync().WaitAsync(TestLimits.Hang);
+        _paths.Add(context.Request.RawUrl);
+        return context.Response;
+    }
+
+    // The connection ends in the middle of the body.
+    private async Task LoseResponseAsync()
+    {
+        HttpListenerResponse response = await ReceiveAsync();
+        response.ContentLength64 = 2;
+        await response.OutputStream.WriteAsync(new byte[1]);
+        response.Abort();
     }
 
     private async Task RespondAsync(int status, string body, string retryAfter = "1")
     {
-        HttpListenerResponse response = (await _authority.GetContextAsync().WaitAsync(TestLimits.Hang)).Response;
+        HttpListenerResponse response = await ReceiveAsync();
         (response.StatusCode, response.ContentType) = (status, status < 400 ? "application/json" : "application/problem+json");
         (response.Headers["Date"], response.Headers["Replay-Nonce"], response.Headers["Retry-After"]) = ("Tue, 01 Jan 2030 00:00:00 GMT", "n", retryAfter);
         response.RedirectLocation = _url + "created";
         response.Close(Encoding.UTF8.GetBytes(body), willBlock: true);
     }
 
-    // The delays between requests end at once, but the limit of the complete order does not.
+    // The delays between requests end at once, but the limits of a request and of the complete order do not.
     private sealed class NoDelays(DateTimeOffset now) : FakeTimeProvider(now)
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
