@@ -2,8 +2,11 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Net.WebSockets;
+using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Grpc.Core;
 using Grpc.Net.Client;
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Swarm.Api.Ext;
@@ -350,6 +353,46 @@ public sealed class GatewayServerTests : IAsyncDisposable
         Assert.Equal("X_Other", await _gateway.Http.GetStringAsync(Url));
     }
 
+    [Theory]
+    [InlineData("shop.example.")]
+    [InlineData("SHOP.Example")]
+    public async Task Handshake_OtherSpellingOfTheName_GetsItsCertificate(string name)
+    {
+        string expected = _gateway.SendHost(Host);
+        _gateway.SendHost("other.example");
+        await _gateway.StartAsync();
+
+        Assert.Equal(expected, await GetThumbprintAsync(name).WaitAsync(TestLimits.Hang));
+    }
+
+    [Fact]
+    public async Task Connection_ToATaskIsIdle_IsClosed()
+    {
+        var closed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await StartAsync(await _gateway.AddServerAsync(http =>
+        {
+            http.Features.Get<IConnectionLifetimeFeature>()!.ConnectionClosed.Register(() => closed.TrySetResult());
+            return http.Response.WriteAsync("task");
+        }));
+
+        Assert.Equal("task", await _gateway.Http.GetStringAsync(Url));
+
+        await closed.Task.WaitAsync(TestLimits.Hang);
+    }
+
+    // SslStream changes the name before it sends it. So this method writes the first message of TLS 1.2 itself (RFC 5246, section 7.4.1.2).
+    private static byte[] CreateClientHello(string name)
+    {
+        static byte[] Sized(byte[] data) => [(byte)(data.Length >> 8), (byte)data.Length, .. data];
+
+        byte[] serverName = [0, 0, .. Sized(Sized([0, .. Sized(Encoding.ASCII.GetBytes(name))]))];
+        byte[] curveP256 = [0, 10, 0, 4, 0, 2, 0, 23];
+        byte[] ecdsaWithSha256 = [0, 13, 0, 4, 0, 2, 4, 3];
+        byte[] ecdheWithAesGcm = [0, 2, 0xc0, 0x2b];
+        byte[] hello = [3, 3, .. new byte[32], 0, .. ecdheWithAesGcm, 1, 0, .. Sized([.. serverName, .. curveP256, .. ecdsaWithSha256])];
+        return [22, 3, 1, .. Sized([1, 0, .. Sized(hello)])];
+    }
+
     private static SwarmEndpoint Dead() => new($"dead-{Guid.NewGuid()}", "127.0.0.1", TestPorts.Take());
 
     private static Task EchoBodyAsync(HttpContext http) => http.Request.Body.CopyToAsync(http.Response.Body);
@@ -386,6 +429,26 @@ public sealed class GatewayServerTests : IAsyncDisposable
         using var content = new StringContent(body);
         using HttpResponseMessage response = await _gateway.Http.PostAsync(Url, content);
         return await response.Content.ReadAsStringAsync();
+    }
+
+    // TLS 1.2 does not encrypt the certificate. It is in the second record, after the type of the message and three lengths.
+    private async Task<string> GetThumbprintAsync(string name)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, _gateway.HttpsPort);
+        NetworkStream stream = client.GetStream();
+        await stream.WriteAsync(CreateClientHello(name));
+        byte[] header = new byte[5];
+        byte[] body = [];
+        for (int i = 0; i < 2; i++)
+        {
+            await stream.ReadExactlyAsync(header);
+            body = new byte[(header[3] << 8) | header[4]];
+            await stream.ReadExactlyAsync(body);
+        }
+
+        using X509Certificate2 certificate = X509CertificateLoader.LoadCertificate(body.AsSpan(10, (body[8] << 8) | body[9]));
+        return certificate.Thumbprint;
     }
 
     private Task WatchClients()

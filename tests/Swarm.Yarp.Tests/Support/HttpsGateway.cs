@@ -105,6 +105,9 @@ internal sealed class HttpsGateway : IAsyncDisposable
         WebApplicationBuilder builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port, listen => listen.Protocols = protocols));
+
+        // Only the gateway closes idle connections.
+        builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Limits.KeepAliveTimeout = TestLimits.LongRun);
         WebApplication app = builder.Build();
         app.UseWebSockets().Run(handle);
         _hosts.Add(app);
