@@ -72,6 +72,15 @@ internal sealed class FakeManager(string address) : CallInvoker
     /// <summary>The reports about the use of tasks, in order.</summary>
     internal List<Api.Ext.ReportUsageRequest> UsageReports { get; } = [];
 
+    /// <summary>The reports about the load of services, in order.</summary>
+    internal List<Api.Ext.ReportLoadRequest> LoadReports { get; } = [];
+
+    /// <summary>The response to each report about the load.</summary>
+    internal Task<Api.Ext.ReportLoadResponse> LoadResponse { get; set; } = Task.FromResult(new Api.Ext.ReportLoadResponse());
+
+    /// <summary>The message that opened the latest stream of requests.</summary>
+    internal Api.Ext.FollowNodeRequestsRequest? Followed { get; private set; }
+
     /// <summary>While set, delays log messages.</summary>
     internal TaskCompletionSource? LogGate { get; set; }
 
@@ -175,7 +184,8 @@ internal sealed class FakeManager(string address) : CallInvoker
                 }
 
                 return stream;
-            case Api.Ext.FollowNodeRequestsRequest:
+            case Api.Ext.FollowNodeRequestsRequest follow:
+                Followed = follow;
                 var requests = new FakeStream<Api.Ext.NodeRequest>();
                 if (HasRequests)
                 {
@@ -225,6 +235,9 @@ internal sealed class FakeManager(string address) : CallInvoker
             case Api.Ext.ReportUsageRequest usage:
                 UsageReports.Add(usage);
                 return Task.FromResult((TResponse)(object)new Api.Ext.ReportUsageResponse());
+            case Api.Ext.ReportLoadRequest load:
+                LoadReports.Add(load);
+                return (Task<TResponse>)(object)LoadResponse;
             case UpdateVolumeStatusRequest volumes:
                 Assert.Equal(Session.Id, volumes.SessionId);
                 ReleasedVolumes.AddRange(volumes.Updates.Where(static u => u.Unpublished).Select(static u => u.Id));

@@ -159,6 +159,7 @@ internal sealed partial class LoadReporter(
 
     private async Task<bool> TryReportAsync(Func<CancellationToken, Task<List<ServiceLoad>>> measure)
     {
+        IReadOnlyList<ScaledService> services = _services;
         try
         {
             using var limit = new CancellationTokenSource(options.RpcTimeout, mailbox.Time);
@@ -172,9 +173,10 @@ internal sealed partial class LoadReporter(
 
             return true;
         }
-        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented && ReferenceEquals(services, _services))
         {
-            // An older manager would never open a closed service again.
+            // An older manager would never open a closed service again. A newer manager sends the list again in the next stream of requests.
+            // A list that arrived during this call stays: it can be from a newer leader, which does not repeat it.
             SetServices([]);
             LogManagerTooOld(logger);
         }
