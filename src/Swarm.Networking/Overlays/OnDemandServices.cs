@@ -15,7 +15,8 @@ namespace Swarm.Networking.Overlays;
 /// </remarks>
 /// <param name="namespaces">The namespaces of the networks.</param>
 /// <param name="backend">The iptables backend for their rules. Null for nftables.</param>
-internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBackend? backend) : IDisposable
+/// <param name="probe">Replaces the check of the kernel, for tests. Receives the owner of the rules.</param>
+internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBackend? backend, Action<string>? probe = null) : IDisposable
 {
     private const string Waits = "wait:";
     private const string Uses = "used:";
@@ -123,9 +124,7 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
     {
         try
         {
-            using NetworkNamespace empty = NetworkNamespace.Create();
-            using var rules = new NamespaceRules(empty, owner, backend);
-            rules.Apply(new RulesEntry(IsIPv6: false, [new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report(Waits))]));
+            (probe ?? Probe)(owner);
             return null;
         }
         catch (IOException e)
@@ -135,6 +134,13 @@ internal sealed class OnDemandServices(ManagedNamespaces namespaces, IptablesBac
                 + $"{(backend is null ? "nft_log, nft_limit" : "xt_NFLOG, xt_limit")}: {e.Message}",
                 e);
         }
+    }
+
+    private void Probe(string owner)
+    {
+        using NetworkNamespace empty = NetworkNamespace.Create();
+        using var rules = new NamespaceRules(empty, owner, backend);
+        rules.Apply(new RulesEntry(IsIPv6: false, [new PacketRule(PacketHook.TranslateArriving, new PacketAction.Report(Waits))]));
     }
 
     private void OnText(string text)
