@@ -104,13 +104,17 @@ public static class SwarmBuilderWorkExtensions
     /// <param name="builder">The builder.</param>
     /// <param name="total">
     /// Reads the value. Each host calls it every 5 seconds, also without a copy of the work. The highest value of all hosts counts. If no host
-    /// has a value, because the function throws or returns NaN, the service keeps its copies.
+    /// has a value, because the function throws or returns NaN, the service keeps its copies. For a declared service with containers or
+    /// processes, only the values of managers count.
     /// </param>
     /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
     /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
     /// <returns>The builder.</returns>
+    /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
     /// <exception cref="InvalidOperationException">No service was added before.</exception>
-    /// <exception cref="SwarmException">A number is not valid, or the service is not replicated.</exception>
+    /// <exception cref="SwarmException">
+    /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
+    /// </exception>
     public static ISwarmBuilder ScaleOn(this ISwarmBuilder builder, Func<double> total, double perReplica, int? maxReplicas = null)
     {
         ArgumentNullException.ThrowIfNull(total);
@@ -126,8 +130,11 @@ public static class SwarmBuilderWorkExtensions
     /// <param name="perReplica">The part of the value for one copy. Must be greater than 0.</param>
     /// <param name="maxReplicas">The maximum number of copies. Default: the range of the service if it has one, otherwise 10.</param>
     /// <returns>The builder.</returns>
+    /// <exception cref="ArgumentNullException"><paramref name="builder"/> or <paramref name="total"/> is null.</exception>
     /// <exception cref="InvalidOperationException">No service was added before.</exception>
-    /// <exception cref="SwarmException">A number is not valid, or the service is not replicated.</exception>
+    /// <exception cref="SwarmException">
+    /// A number is not valid, the maximum is below the minimum, the service has more than 8 targets, or the service is not replicated.
+    /// </exception>
     public static ISwarmBuilder ScaleOn(
         this ISwarmBuilder builder, Func<IServiceProvider, CancellationToken, Task<double>> total, double perReplica, int? maxReplicas = null)
     {

@@ -12,6 +12,18 @@ namespace Swarm.Specs.Tests;
 public sealed class ServiceBuilderTests
 {
     [Fact]
+    public void Scaling_NullThrowsAtOnce_AndInvalidValuesThrowInBuild()
+    {
+        ServiceBuilder range = Web().Replicas(3, 2), target = Web().Replicas(1, 2).ScaleOn("disk=5");
+
+        Assert.Throws<ArgumentNullException>("targets", static () => Web().ScaleOn(null!));
+        Assert.Throws<SwarmException>(() => range.Build());
+        Assert.Throws<SwarmException>(() => target.Build());
+
+        static ServiceBuilder Web() => ServiceBuilder.Replicated("web", 1).Image("nginx");
+    }
+
+    [Fact]
     public void Replicated_WithImageAndPort_SetsNothingElse()
     {
         ServiceSpec spec = ServiceBuilder.Replicated("web", 3).Image("nginx:alpine").PublishOnHost(30000, 80);

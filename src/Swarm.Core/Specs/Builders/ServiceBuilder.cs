@@ -120,14 +120,28 @@ public sealed partial class ServiceBuilder
 
     /// <summary>Lets a replicated service scale by itself. <see cref="ScaleOn"/> sets the targets. The default is <c>cpu=80%</c>.</summary>
     /// <param name="min">The minimum number of tasks. With 0, a service without clients stops.</param>
-    /// <param name="max">The maximum number of tasks: at least 1, and at least the minimum. <see cref="Build"/> checks both numbers.</param>
+    /// <param name="max">The maximum number of tasks: at least 1, and at least the minimum.</param>
     /// <returns>This builder.</returns>
+    /// <remarks>
+    /// This method throws no exception. <see cref="Build"/> throws a <see cref="SwarmException"/> if the range is not valid, if the service is
+    /// not replicated, or if nothing can start the service after it has scaled to 0.
+    /// </remarks>
     public ServiceBuilder Replicas(int min, int max) => Label(ScalingSettings.ReplicasLabel, FormattableString.Invariant($"{min}..{max}"));
 
     /// <summary>Sets the load that each task should have, for a service with a range of replicas. The target that needs the most tasks decides.</summary>
     /// <param name="targets">For example <c>cpu=70%</c>, <c>memory=512m</c>, <c>connections=100</c> or <c>metric=queue:50</c>.</param>
     /// <returns>This builder.</returns>
-    public ServiceBuilder ScaleOn(params string[] targets) => Label(ScalingSettings.OnLabel, string.Join(',', targets));
+    /// <remarks>
+    /// <see cref="Build"/> checks the targets. It throws a <see cref="SwarmException"/> if a target is not valid, if two targets have the same
+    /// source, or if there are more than 8. It also rejects a share of memory without a reservation or a limit, and connections that nodes
+    /// cannot count.
+    /// </remarks>
+    /// <exception cref="ArgumentNullException"><paramref name="targets"/> is null.</exception>
+    public ServiceBuilder ScaleOn(params string[] targets)
+    {
+        ArgumentNullException.ThrowIfNull(targets);
+        return Label(ScalingSettings.OnLabel, string.Join(',', targets));
+    }
 
     /// <summary>Sets a label of the service.</summary>
     /// <param name="name">The name of the label.</param>
