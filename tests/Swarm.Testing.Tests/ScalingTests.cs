@@ -171,16 +171,9 @@ public sealed class ScalingTests
         string worker = cluster.Nodes[1].Id;
         await cluster.KillAsync(cluster.Nodes[1]);
         await cluster.WaitUntilAsync("the worker is down", s => s.Get<Node>(worker)!.Status.State == NodeStatus.Types.State.Down);
-        Service web = await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.path", "/"));
+        await cluster.Client.Services.CreateAsync(Web().Replicas(0, 5).ScaleOn("connections=10").Label("swarm.gateway.path", "/"));
         await cluster.AdvanceAsync(3 * Window);
         Assert.Equal(1UL, Scaling(cluster).Replicas);
-
-        foreach ((ulong open, int minutes) in ((ulong, int)[])[(0, 5), (1, 60)])
-        {
-            (var table, DateTimeOffset start) = (new LoadTable(), DateTimeOffset.UnixEpoch);
-            table.Add(worker, new() { Traffic = new() { OpenConnections = open } }, web.Spec, ScalingSettings.Find(web.Spec)!, cluster.State, start);
-            Assert.Equal([true, true, false], ((int[])[0, minutes - 1, minutes]).Select(m => table.HasLostClients(cluster.State, start.AddMinutes(m))));
-        }
 
         await cluster.Client.Nodes.RemoveAsync(worker);
         await RunsAsync(cluster, "web", 0);

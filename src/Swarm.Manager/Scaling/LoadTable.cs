@@ -27,6 +27,11 @@ internal sealed class LoadTable
     private readonly SortedDictionary<string, (LoadValue Value, DateTimeOffset At)> _values = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (ServiceTraffic Traffic, ulong Version, DateTimeOffset At)> _traffic = new(StringComparer.Ordinal);
 
+    // Each report updates these results. They are computed again only for other node states, or for another version.
+    private SilentNodes? _silent;
+    private SilentNodes? _silentForVersion;
+    private (NodeSets? Nodes, DateTimeOffset Until) _lostClients;
+
     /// <summary>Stores the report of a node. Ignores sources that the service does not use, and everything that this node cannot know.</summary>
     /// <returns>The traffic that was accepted, or null.</returns>
     public ServiceTraffic? Add(string nodeId, ServiceLoad load, ServiceSpec spec, ScalingSettings settings, IStoreReader state, DateTimeOffset now)
@@ -40,7 +45,12 @@ internal sealed class LoadTable
         if (traffic is not null)
         {
             _traffic[nodeId] = (traffic, load.TargetsVersion, now);
-            _ = traffic.OpenConnections > 0 ? _nodesWithConnections.Add(nodeId) : _nodesWithConnections.Remove(nodeId);
+            SetReported(nodeId, load.TargetsVersion);
+            bool hasChanged = traffic.OpenConnections > 0 ? _nodesWithConnections.Add(nodeId) : _nodesWithConnections.Remove(nodeId);
+            if (hasChanged && _downSince.ContainsKey(nodeId))
+            {
+                _lostClients = default;
+            }
         }
 
         foreach (LoadValue value in load.Values.Where(v => settings.Targets.Any(t => t.Source == v.Source)))
@@ -59,26 +69,35 @@ internal sealed class LoadTable
     }
 
     /// <summary>Gets whether a DOWN node can still have clients of the service. Its time starts with the first call that finds it DOWN.</summary>
-    public bool HasLostClients(IStoreReader state, DateTimeOffset now)
+    public bool HasLostClients(NodeSets nodes, DateTimeOffset now)
     {
-        _nodesWithConnections.RemoveWhere(id => state.Get<Node>(id) is null);
-        _downSince = state.All<Node>().Where(static n => n.Status?.State == NodeStatus.Types.State.Down)
-            .ToDictionary(static n => n.Id, n => _downSince.GetValueOrDefault(n.Id, now), StringComparer.Ordinal);
-        return _downSince.Any(down => now - down.Value < (_nodesWithConnections.Contains(down.Key) ? DownTimeWithConnections : DownTime));
+        if (_lostClients.Nodes != nodes)
+        {
+            _nodesWithConnections.RemoveWhere(id => !nodes.Up.Contains(id) && !nodes.Down.Contains(id));
+            _downSince = nodes.Down.ToDictionary(static id => id, id => _downSince.GetValueOrDefault(id, now), StringComparer.Ordinal);
+            IEnumerable<DateTimeOffset> ends = _downSince.Select(d => d.Value + (_nodesWithConnections.Contains(d.Key) ? DownTimeWithConnections : DownTime));
+            _lostClients = (nodes, ends.DefaultIfEmpty().Max());
+        }
+
+        return now < _lostClients.Until;
     }
 
     /// <summary>Deletes the reports that are too old.</summary>
     public void Expire(DateTimeOffset now)
     {
         _values.Where(v => now - v.Value.At > MaxAge).ToList().ForEach(v => _values.Remove(v.Key));
-        _traffic.Where(t => now - t.Value.At > MaxAge).ToList().ForEach(t => _traffic.Remove(t.Key));
+        foreach (string nodeId in _traffic.Where(t => now - t.Value.At > MaxAge).Select(static t => t.Key).ToList())
+        {
+            _traffic.Remove(nodeId);
+            SetReported(nodeId, null);
+        }
     }
 
-    /// <summary>Gets the nodes that can send clients to the service, but have not reported them.</summary>
-    /// <param name="state">The state.</param>
+    /// <summary>Gets the ids of the nodes that can send clients to the service, but have not reported them. Do not change the set.</summary>
+    /// <param name="nodes">The current states of the nodes.</param>
     /// <param name="version">The version of the targets that the nodes must have applied. Null for any version.</param>
-    public IEnumerable<Node> FindSilent(IStoreReader state, ulong? version = null) => state.All<Node>().Where(node =>
-        node.Status?.State != NodeStatus.Types.State.Down && !(_traffic.TryGetValue(node.Id, out var last) && (version ?? last.Version) == last.Version));
+    public SortedSet<string> FindSilent(NodeSets nodes, ulong? version = null) =>
+        version is null ? (_silent = Refresh(_silent, nodes, null)).Ids : (_silentForVersion = Refresh(_silentForVersion, nodes, version)).Ids;
 
     /// <summary>Gets the load for a target.</summary>
     /// <param name="target">The target.</param>
@@ -119,15 +138,39 @@ internal sealed class LoadTable
         return (new SourceLoad(target, sum, measured, running.Count - measured, false), error);
     }
 
+    private SilentNodes Refresh(SilentNodes? known, NodeSets nodes, ulong? version)
+    {
+        if (known is not null && known.Nodes == nodes && known.Version == version)
+        {
+            return known;
+        }
+
+        var silent = new SilentNodes(nodes, version);
+        foreach (string nodeId in nodes.Up)
+        {
+            silent.SetReported(nodeId, _traffic.TryGetValue(nodeId, out var last) ? last.Version : null);
+        }
+
+        return silent;
+    }
+
+    private void SetReported(string nodeId, ulong? version)
+    {
+        _silent?.SetReported(nodeId, version);
+        _silentForVersion?.SetReported(nodeId, version);
+    }
+
     // Each node can have published ports or a gateway.
     private static bool CanHaveClients(Node node, ServiceSpec spec) => NetworkUsers.NeedsIngress(spec.Endpoint) || ScalingSettings.HasGateway(spec)
         || node.Attachments.Any(a => spec.Task.Networks.Any(n => n.Target == a.Network?.Id));
 
-    // Only managers read a URL. Without a page, the value comes from the program of the service.
+    // Only managers read a URL. Without a page, the value comes from a host program. A worker can claim to run any program. So its claim counts
+    // only if the stored spec shows that the service is declared work of a host program.
     private static bool CanKnowTotals(Node node, string serviceId, ServiceSpec spec, ScalingSettings settings, IStoreReader state) =>
-        node.Role == NodeRole.Manager || (settings.MetricsPage.Length == 0
-            && (node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true
-                || state.TasksByService(serviceId).Any(t => t.NodeId == node.Id && t.DesiredState <= TaskState.Running)));
+        node.Role == NodeRole.Manager || (settings.MetricsPage.Length == 0 && spec.Task?.Generic?.Kind == RuntimeNames.InProcess
+            && ((spec.Annotations.Labels.ContainsKey(DeployedReplicas.DeclarationLabel)
+                    && node.Description?.Engine?.Labels.ContainsKey(ProgramLabels.ServicePrefix + spec.Annotations.Name) == true)
+                || state.TasksByServiceAndNode(serviceId, node.Id).Any(static t => t.DesiredState <= TaskState.Running)));
 
     // Gets the measured amount for a value of 1. During an update, tasks can have different reservations.
     private static double GetUnit(ScalingTarget target, ClusterTask task)
@@ -138,5 +181,18 @@ internal sealed class LoadTable
             : Choose(resources?.Reservations?.MemoryBytes, resources?.Limits?.MemoryBytes, 0) / 100;
 
         static double Choose(long? reserved, long? limit, double otherwise) => reserved > 0 ? reserved.Value : limit > 0 ? limit.Value : otherwise;
+    }
+
+    private sealed class SilentNodes(NodeSets nodes, ulong? version)
+    {
+        public NodeSets Nodes { get; } = nodes;
+
+        public ulong? Version { get; } = version;
+
+        public SortedSet<string> Ids { get; } = new(StringComparer.Ordinal);
+
+        // The version is null if the node has no report.
+        public void SetReported(string nodeId, ulong? reported) =>
+            _ = Nodes.Up.Contains(nodeId) && (reported is null || (Version ?? reported) != reported) ? Ids.Add(nodeId) : Ids.Remove(nodeId);
     }
 }

@@ -23,6 +23,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
     private static readonly TimeSpan ProblemDelay = TimeSpan.FromSeconds(15);
 
     private readonly SortedDictionary<string, Entry> _services = new(StringComparer.Ordinal);
+    private NodeSets _nodes = new();
     private ScaledServices? _published;
     private bool _isLeader;
 
@@ -48,6 +49,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
     {
         (_isLeader, _published, NextTimer) = (false, null, null);
         _services.Clear();
+        _nodes = new NodeSets();
         Outputs.Add(new ScaledServicesChange(null));
     }
 
@@ -152,9 +154,9 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         entry.Loads.Expire(now);
         ClusterTask[] tasks = [.. state.TasksByService(entry.Service.Id).Where(static t => t.DesiredState <= TaskState.Running)];
         ClusterTask[] running = [.. tasks.Where(static t => t.ObservedState() == TaskState.Running)];
-        Node[] silent = settings.CountsConnections ? [.. entry.Loads.FindSilent(state)] : [];
-        (SourceLoad Load, string? Error)[] loads = [.. settings.Targets.Select(t => entry.Loads.Read(t, settings, running, silent.Length))];
-        SetProblem(entry, FindProblem(tasks, loads, silent), state, now);
+        SortedSet<string> silent = settings.CountsConnections ? entry.Loads.FindSilent(GetNodes(state)) : [];
+        (SourceLoad Load, string? Error)[] loads = [.. settings.Targets.Select(t => entry.Loads.Read(t, settings, running, silent.Count))];
+        SetProblem(entry, FindProblem(tasks, loads, silent.Min is { } first ? state.Get<Node>(first) : null), state, now);
 
         // A step down could remove the tasks that work, and keep new tasks that fail.
         if (entry.Service.UpdateStatus?.State is UpdateState.Updating or UpdateState.Paused or UpdateState.RollbackStarted or UpdateState.RollbackPaused)
@@ -163,8 +165,8 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         }
 
         // A service that is still closed has waited too long for a node.
-        bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(state, now))
-            || entry.WasUsed || silent.Length > 0 || running.Length == 0 || entry.IsClosed;
+        bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(GetNodes(state), now))
+            || entry.WasUsed || silent.Count > 0 || running.Length == 0 || entry.IsClosed;
         (int replicas, string reason) = entry.Autoscaler.Decide(settings, current, [.. loads.Select(static l => l.Load)], isInUse, now);
         entry.WasUsed = false;
         entry.SetClosed(replicas == 0 && (current > 0 || entry.IsClosed), now);
@@ -204,13 +206,15 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             return true;
         }
 
-        if (entry.IsClosed && !entry.Loads.FindSilent(state, entry.TargetsVersion).Any() && !entry.Loads.HasLostClients(state, now))
+        if (entry.IsClosed && entry.Loads.FindSilent(GetNodes(state), entry.TargetsVersion).Count == 0 && !entry.Loads.HasLostClients(GetNodes(state), now))
         {
             Scale(entry, 0, $"no clients and no work for {Specs.GoDuration.Format(entry.Settings.Window)}", now);
         }
 
         return false;
     }
+
+    private NodeSets GetNodes(IStoreReader state) => _nodes = _nodes.Update(state);
 
     private void Scale(Entry entry, int replicas, string reason, DateTimeOffset now)
     {
@@ -232,7 +236,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         }
     }
 
-    private static ScalingProblem FindProblem(ClusterTask[] tasks, (SourceLoad Load, string? Error)[] loads, Node[] silent)
+    private static ScalingProblem FindProblem(ClusterTask[] tasks, (SourceLoad Load, string? Error)[] loads, Node? silent)
     {
         if (Array.Find(tasks, static t => PendingReason.Of(t).Length > 0) is { } pending)
         {
@@ -250,9 +254,9 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             }
         }
 
-        return silent.Length == 0 ? ScalingProblem.None : new(
+        return silent is null ? ScalingProblem.None : new(
             "nodes",
-            $"node {silent[0].Description?.Hostname ?? silent[0].Id} does not report its connections, so they count as load. "
+            $"node {silent.Description?.Hostname ?? silent.Id} does not report its connections, so they count as load. "
                 + "Check the log of the node. If it is a Docker Engine or has an older version, upgrade it or scale on another target");
     }
 

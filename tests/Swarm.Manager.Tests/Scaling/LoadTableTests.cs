@@ -1,0 +1,100 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Orchestration.Tests.Support;
+
+namespace Swarm.Manager.Tests.Scaling;
+
+/// <summary>Tests which reports of nodes count, and which nodes are missing.</summary>
+public sealed class LoadTableTests : IAsyncDisposable
+{
+    private static readonly DateTimeOffset Start = DateTimeOffset.UnixEpoch;
+    private static readonly ScalingSettings Settings = new(0, 5, [ScalingTarget.Parse("metric=web:10")], TimeSpan.Zero, "");
+
+    private readonly World _world = new();
+    private readonly LoadTable _table = new();
+    private readonly ServiceSpec _spec = new()
+    {
+        Annotations = new Annotations { Name = "web", Labels = { ["swarm.gateway.path"] = "/" } },
+        Task = new TaskSpec { Container = new ContainerSpec { Image = "shop" } },
+    };
+
+    private NodeSets _nodes = new();
+
+    public ValueTask DisposeAsync() => _world.DisposeAsync();
+
+    [Theory]
+    [InlineData(RuntimeNames.InProcess, true, false, 900)]
+    [InlineData(RuntimeNames.InProcess, false, false, 0)]
+    [InlineData(RuntimeNames.Process, true, false, 0)]
+    [InlineData(RuntimeNames.Docker, true, false, 0)]
+    [InlineData(RuntimeNames.Docker, true, true, 900)]
+    public void Add_NodeClaimsTheProgram_CountsOnlyForDeclaredWorkOrAManager(string runtime, bool isDeclared, bool isManager, int total)
+    {
+        _world.AddNode("n1", n =>
+        {
+            n.Role = isManager ? NodeRole.Manager : NodeRole.Worker;
+            n.Description.Engine = new() { Labels = { [ProgramLabels.ServicePrefix + "web"] = "1.0.0" } };
+        });
+        if (runtime != RuntimeNames.Docker)
+        {
+            _spec.Task.Generic = new() { Kind = runtime };
+        }
+
+        if (isDeclared)
+        {
+            _spec.Annotations.Labels[DeployedReplicas.DeclarationLabel] = "1.0.0 digest";
+        }
+
+        var load = new ServiceLoad { ServiceId = "web", Values = { new LoadValue { Source = "metric=web", Value = 900 } } };
+        _table.Add("n1", load, _spec, Settings, _world.View, Start);
+
+        Assert.Equal(total, (int)_table.Read(Settings.Targets[0], Settings, [], 0).Load.Sum);
+    }
+
+    [Fact]
+    public void FindSilent_FollowsReportsAndNodes_AndKeepsItsSetWhileTheNodesAreTheSame()
+    {
+        _world.AddNodes(2);
+        SortedSet<string> first = _table.FindSilent(Nodes());
+        Assert.Equal(("n1 n2", "n1 n2"), (Silent(null), Silent(2)));
+
+        Report("n1", version: 1);
+        Report("n2", version: 2);
+        _world.SetLabel("n1", "zone", "a");
+        Assert.Equal(("", "n1", "n2"), (Silent(null), Silent(2), Silent(1)));
+        Assert.Same(first, _table.FindSilent(Nodes()));
+
+        _world.AddNode("n3");
+        _world.TakeDown("n2");
+        Assert.Equal(("n3", "n3"), (Silent(null), Silent(1)));
+
+        _table.Expire(Start.AddMinutes(1));
+        Assert.Equal(("n1 n3", "n1 n3"), (Silent(null), Silent(1)));
+
+        string Silent(ulong? version) => string.Join(" ", _table.FindSilent(Nodes(), version));
+    }
+
+    [Fact]
+    public void HasLostClients_DownNode_CountsForFiveMinutes_OrForAnHourWithConnections()
+    {
+        _world.AddNodes(1);
+        Assert.False(IsLost(0));
+        _world.TakeDown("n1");
+        Assert.Equal((true, true, false), (IsLost(0), IsLost(4), IsLost(5)));
+
+        Report("n1", version: 1, open: 1);
+        Assert.Equal((true, false), (IsLost(59), IsLost(60)));
+
+        _world.RemoveNode("n1");
+        Assert.False(IsLost(0));
+
+        bool IsLost(int minutes) => _table.HasLostClients(Nodes(), Start.AddMinutes(minutes));
+    }
+
+    private NodeSets Nodes() => _nodes = _nodes.Update(_world.View);
+
+    private void Report(string node, ulong version, ulong open = 0) => _table.Add(
+        node, new ServiceLoad { TargetsVersion = version, Traffic = new() { OpenConnections = open } }, _spec, Settings, _world.View, Start);
+}
