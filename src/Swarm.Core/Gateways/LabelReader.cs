@@ -36,7 +36,7 @@ internal static class LabelReader
                 service.Id,
                 annotations.Name,
                 string.Join(',', SplitHosts(labels)),
-                Get(labels, GatewayLabels.Path)?.TrimEnd('/') ?? "",
+                RemoveEmptySegments(Get(labels, GatewayLabels.Path) ?? ""),
                 Get(labels, GatewayLabels.Port),
                 Get(labels, GatewayLabels.Protocol),
                 IsTrue(labels, GatewayLabels.StripPath),
@@ -98,6 +98,9 @@ internal static class LabelReader
 
     private static string[] SplitHosts(MapField<string, string> labels) =>
         [.. Get(labels, GatewayLabels.Host)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries).Select(ToAscii) ?? []];
+
+    private static string RemoveEmptySegments(string path) =>
+        string.Concat(path.Split('/', StringSplitOptions.RemoveEmptyEntries).Select(static segment => "/" + segment));
 
     // Each name has one spelling: Punycode, as in DNS and in certificates, without a dot at the end.
     private static string ToAscii(string name)

@@ -36,7 +36,7 @@ internal sealed class ServicePublication(GatewayRoute route)
         SwarmEndpointList? before = _found;
         _found = await endpoints.FindAsync(query, cancellationToken);
         observe(_found.ChangeToken);
-        if (before is not null && before.Endpoints.SequenceEqual(_found.Endpoints))
+        if (before is not null && before.IsBalanced == _found.IsBalanced && before.Endpoints.SequenceEqual(_found.Endpoints))
         {
             return false;
         }

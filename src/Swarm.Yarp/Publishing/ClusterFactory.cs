@@ -15,6 +15,9 @@ internal static class ClusterFactory
     /// <summary>The key in the metadata of a cluster whose requests the nodes already count as connections.</summary>
     public const string CountedByNodes = "swarm.counted-by-nodes";
 
+    /// <summary>The key in the metadata of a cluster whose requests reach other tasks only through new connections.</summary>
+    public const string NeedsNewConnections = "swarm.needs-new-connections";
+
     private const int DefaultPort = -1;
     private const string Http2WithoutTls = "h2c";
 
@@ -42,15 +45,32 @@ internal static class ClusterFactory
             .ToDictionary(
                 static e => e.Id, e => new DestinationConfig { Address = GetAddress(service, e) }, StringComparer.OrdinalIgnoreCase),
         HealthCheck = _healthCheck,
-
-        // With HTTP/2, many requests share one connection.
-        Metadata = isBalanced && service.Protocol != Http2WithoutTls ? new Dictionary<string, string> { [CountedByNodes] = "true" } : null,
+        Metadata = isBalanced ? CreateBalancedMetadata(service) : null,
         HttpRequest = service.Protocol == Http2WithoutTls ? _http2 : null,
         SessionAffinity = !service.IsSticky ? null : new SessionAffinityConfig
         {
             Enabled = true, Policy = SessionAffinityConstants.Policies.HashCookie, AffinityKeyName = "swarm-" + service.Name,
         },
     };
+
+    private static Dictionary<string, string> CreateBalancedMetadata(PublishedService service)
+    {
+        var metadata = new Dictionary<string, string>(StringComparer.Ordinal);
+
+        // With HTTP/2, many requests share one connection.
+        if (service.Protocol != Http2WithoutTls)
+        {
+            metadata[CountedByNodes] = "true";
+        }
+
+        // The cookie selects only the balancer. Each new connection could lead to another task.
+        if (!service.IsSticky)
+        {
+            metadata[NeedsNewConnections] = "true";
+        }
+
+        return metadata;
+    }
 
     private static string GetAddress(PublishedService service, SwarmEndpoint endpoint)
     {

@@ -4,10 +4,10 @@ using System.Net.Security;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Security.Authentication;
+using System.Text;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Extensions;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
@@ -19,6 +19,7 @@ using Swarm.Client;
 using Swarm.Core;
 using Swarm.ServiceDiscovery;
 using Swarm.Yarp.Proxying;
+using Yarp.ReverseProxy.Forwarder;
 using Yarp.ReverseProxy.Transforms;
 
 namespace Swarm.Yarp.Serving;
@@ -37,9 +38,6 @@ internal sealed class GatewayServer(
 
     // The gateway shares the open files of its process with the node.
     private const int MaxConnections = 20_000;
-
-    // For automatic scaling, balancers count an idle connection of the gateway as a client.
-    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(2);
 
     // A worker can wait long for its label. An empty list of services would cause the status 404.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromDays(30);
@@ -116,6 +114,22 @@ internal sealed class GatewayServer(
         }
     }
 
+    // Request.Host throws for wrong Punycode. The transforms of YARP read it, too.
+    private static Task RejectWrongHostAsync(HttpContext context, RequestDelegate next)
+    {
+        try
+        {
+            _ = context.Request.Host.ToUriComponent();
+        }
+        catch (ArgumentException)
+        {
+            context.Response.StatusCode = StatusCodes.Status400BadRequest;
+            return Task.CompletedTask;
+        }
+
+        return next(context);
+    }
+
     private static Task RemoveForgedHeadersAsync(HttpContext context, RequestDelegate next)
     {
         foreach (string name in context.Request.Headers.Keys.ToArray())
@@ -175,8 +189,9 @@ internal sealed class GatewayServer(
         // Clients must not be able to claim another address, so all these headers replace the headers of the client.
         services.AddReverseProxy().LoadFromSwarm().AddTransforms(static route => route
             .AddForwarded(forFormat: NodeFormat.Ip, byFormat: NodeFormat.None)
-            .AddXForwardedFor().AddXForwardedHost().AddXForwardedProto().AddXForwardedFor("X-Real-IP"))
-            .ConfigureHttpClient(static (_, handler) => handler.PooledConnectionIdleTimeout = IdleTimeout);
+            .AddXForwardedFor().AddXForwardedHost().AddXForwardedProto().AddXForwardedFor("X-Real-IP")
+            .AddRequestTransform(RequestTarget.ApplyAsync));
+        services.AddSingleton<IForwarderHttpClientFactory>(new TaskClientFactory());
 
         // YARP adds a service that writes unused keys to the home directory.
         services.RemoveAll<IHostedService>();
@@ -184,6 +199,10 @@ internal sealed class GatewayServer(
         {
             (kestrel.AddServerHeader, kestrel.Limits.MaxRequestBodySize) = (false, null);
             (kestrel.Limits.MaxConcurrentConnections, kestrel.Limits.MaxConcurrentUpgradedConnections) = (MaxConnections, MaxConnections);
+
+            // Latin-1 has one character for each byte. So headers in any encoding pass unchanged.
+            kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1;
+            kestrel.ResponseHeaderEncodingSelector = static _ => Encoding.Latin1;
             Listen(kestrel, http, static listen => listen.Protocols = HttpProtocols.Http1);
             Listen(kestrel, https, listen => listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = SelectCertificateAsync }));
         });
@@ -192,6 +211,7 @@ internal sealed class GatewayServer(
         routes.NotBefore = _nodeStarted.Task;
         routes.Applied += traffic.Notify;
         _routesLoaded = routes.Loaded;
+        app.Use(RejectWrongHostAsync);
         app.Use(ServeHttpAsync);
         app.UseRouting();
         app.MapReverseProxy(proxy =>
@@ -241,8 +261,7 @@ internal sealed class GatewayServer(
         {
             // A client that uses the default port can be behind a router that translates both ports.
             HostString target = request.Host.Port is null or 80 || https.Port == 443 ? new(request.Host.Host) : new(request.Host.Host, https.Port);
-            context.Response.Redirect(
-                UriHelper.BuildAbsolute(Uri.UriSchemeHttps, target, default, request.Path, request.QueryString), permanent: true, preserveMethod: true);
+            context.Response.Redirect($"https://{target.ToUriComponent()}{RequestTarget.Get(context, request.Path)}", permanent: true, preserveMethod: true);
         }
         else
         {

@@ -32,6 +32,16 @@ public sealed class LabelReaderTests
     }
 
     [Theory]
+    [InlineData("//api", "/api")]
+    [InlineData("/api//v2//", "/api/v2")]
+    [InlineData("//", "")]
+    public void TryRead_PathWithEmptySegments_RemovesThem(string path, string expected)
+    {
+        Assert.True(LabelReader.TryRead(With((GatewayLabels.Path, path)), out PublishedService? published, out _));
+        Assert.Equal(expected, published.Path);
+    }
+
+    [Theory]
     [InlineData("M\u00dcnchen.example.")]
     [InlineData("XN--mnchen-3ya.example.")]
     public void TryRead_AnotherSpelling_IsTheSameName(string host)

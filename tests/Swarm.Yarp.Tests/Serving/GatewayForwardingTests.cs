@@ -1,0 +1,121 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Text;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Swarm.Core;
+using Swarm.ServiceDiscovery;
+using Swarm.Yarp.Tests.Support;
+
+namespace Swarm.Yarp.Tests.Serving;
+
+/// <summary>Checks the bytes that the gateway of <c>AddSwarmGateway</c> forwards, and its connections to the tasks.</summary>
+public sealed class GatewayForwardingTests : IAsyncDisposable
+{
+    private const string Host = "shop.example";
+    private const string Url = "https://shop.example/";
+
+    private readonly HttpsGateway _gateway = new();
+    private string _thumbprint = "";
+
+    public ValueTask DisposeAsync() => _gateway.DisposeAsync();
+
+    [Theory]
+    [InlineData("/api/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9", "/api/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9", "/a%2Fb/caf%E9/%2541%7e//?q=%41%2f+%E9")]
+    [InlineData("/%61pi/a%2Fb", "/%61pi/a%2Fb", "/a%2Fb")]
+    [InlineData("/api?q=/../", "/api?q=/../", "/?q=/../")]
+    [InlineData("/api/a#b\\c", "/api/a%23b%5Cc", "/a%23b%5Cc")]
+    [InlineData("/other/../api/./a?%41", "/api/a?%41", "/a?%41")]
+    [InlineData("/other/%2e%2E/api/%252e%252e/a", "/api/%252e%252e/a", "/%252e%252e/a")]
+    [InlineData("/api/..%2Fother", "/api/..%252Fother", "/..%252Fother")]
+    [InlineData("http://shop.example/other/../api/a?b", "/api/a?b", "/a?b")]
+    public async Task Target_OfTheClient_ChangesOnlyIfItIsNotSafe(string sent, string complete, string stripped)
+    {
+        SwarmEndpoint task = await _gateway.AddServerAsync(EchoAsync);
+        _gateway.Cluster.Put("all", [(GatewayLabels.Path, "/api")], task);
+        _gateway.Cluster.Put("strip", [(GatewayLabels.Host, "strip.example"), (GatewayLabels.Path, "/api"), (GatewayLabels.StripPath, "true")], task);
+        _thumbprint = _gateway.SendHost(Host);
+        await _gateway.StartAsync();
+
+        Assert.Contains($"Location: https://{Host}{complete}", await SendAsync(sent, Host));
+        Assert.Contains($"X-Target: {complete}", await SendAsync(sent.Replace(Host, "all.example", StringComparison.Ordinal), "all.example"));
+        Assert.Contains($"X-Target: {stripped}", await SendAsync(sent.Replace(Host, "strip.example", StringComparison.Ordinal), "strip.example"));
+    }
+
+    [Theory]
+    [InlineData("J\u00fcrgen")]
+    [InlineData("J\u00c3\u00bcrgen \u00e2\u0082\u00ac")]
+    public async Task Headers_WithBytesOutsideAscii_PassInBothDirections(string bytes)
+    {
+        await StartAsync(await _gateway.AddServerAsync(EchoAsync));
+
+        Assert.Contains($"Content-Disposition: name={bytes}", await SendAsync("/", Host, isHttps: true, $"Cookie: name={bytes}\r\n"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Request_HostIsWrongPunycode_IsRejected(bool isHttps)
+    {
+        await StartAsync(await _gateway.AddServerAsync(EchoAsync));
+
+        Assert.Equal("HTTP/1.1 400 Bad Request", (await SendAsync("/", "xn--", isHttps))[0]);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Requests_ThroughABalancer_UseNewConnections(bool isBalancedAtFirst)
+    {
+        SwarmEndpoint task = await _gateway.AddServerAsync(static http => http.Response.WriteAsync(http.Connection.Id));
+        _gateway.Cluster.IsBalanced = isBalancedAtFirst;
+        await StartAsync(task);
+        HashSet<string> connections = [await _gateway.Http.GetStringAsync(Url)];
+
+        _gateway.Cluster.IsBalanced = true;
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], task);
+
+        await Eventually.TrueAsync("the gateway has used four connections", async () =>
+            connections.Add(await _gateway.Http.GetStringAsync(Url)) && connections.Count == 4);
+    }
+
+    private static Task EchoAsync(HttpContext http)
+    {
+        http.Response.Headers["X-Target"] = http.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget;
+        http.Response.Headers.ContentDisposition = http.Request.Headers.Cookie;
+        return Task.CompletedTask;
+    }
+
+    private Task StartAsync(SwarmEndpoint task)
+    {
+        _gateway.Cluster.Put("shop", [(GatewayLabels.Host, Host)], task);
+        _thumbprint = _gateway.SendHost(Host);
+        return _gateway.StartAsync();
+    }
+
+    // HttpClient would change the request. Each character is one byte. The result has the lines of the response before its body.
+    private async Task<List<string>> SendAsync(string target, string host, bool isHttps = false, string headers = "")
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, isHttps ? _gateway.HttpsPort : _gateway.HttpPort);
+        await using Stream stream = isHttps
+            ? new SslStream(client.GetStream(), false, (_, certificate, _, _) => certificate!.GetCertHashString() == _thumbprint)
+            : client.GetStream();
+        if (stream is SslStream tls)
+        {
+            await tls.AuthenticateAsClientAsync(Host).WaitAsync(TestLimits.Hang);
+        }
+
+        await stream.WriteAsync(Encoding.Latin1.GetBytes($"GET {target} HTTP/1.1\r\nHost: {host}\r\n{headers}\r\n"));
+        using var reader = new StreamReader(stream, Encoding.Latin1);
+        List<string> lines = [];
+        while (await reader.ReadLineAsync().WaitAsync(TestLimits.Hang) is { Length: > 0 } line)
+        {
+            lines.Add(line);
+        }
+
+        return lines;
+    }
+}
