@@ -73,8 +73,13 @@ internal static class AttemptExplainer
                 : $"is stopping{where}";
         }
 
-        bool isUpdate = task.ObservedState() == TaskState.Shutdown && next is not null && !Equals(next.SpecVersion, task.SpecVersion);
+        bool isUpdate = task.ObservedState() == TaskState.Shutdown && next is not null && !Equals(next.SpecVersion, task.SpecVersion) && Differ(task, next);
         string reason = ReasonOf(task) is { Length: > 0 } error ? ": " + error : "";
         return isUpdate ? $"was replaced by an update{where}" : EndOf(task) + where + reason;
     }
+
+    // A change of labels or replicas also creates a new version of the spec, but replaces no task.
+    private static bool Differ(ClusterTask task, ClusterTask next) => !SpecForm.HasSameWork(task.Spec, next.Spec)
+        || !Equals(task.Spec?.Placement ?? new Placement(), next.Spec?.Placement ?? new Placement()) || GatewayPort.Of(task) != GatewayPort.Of(next)
+        || !Equals(task.Endpoint?.Spec ?? new EndpointSpec(), next.Endpoint?.Spec ?? new EndpointSpec());
 }

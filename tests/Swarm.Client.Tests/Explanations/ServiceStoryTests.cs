@@ -447,6 +447,21 @@ public sealed class ServiceStoryTests
         Assert.Equal("was rejected on host-n1: no such image", Assert.Single(story.Attempts).Text);
     }
 
+    [Theory]
+    [InlineData(0UL, "was stopped on host-n1")]
+    [InlineData(1UL, "was replaced by an update on host-n1")]
+    public void Of_NextTaskHasANewVersion_NamesTheUpdateOnlyIfTheTaskChanged(ulong forceUpdate, string expected)
+    {
+        Service service = TestObjects.Service(replicas: 1);
+        ClusterTask old = TestObjects.Ended(TestObjects.Task("a", TestObjects.Service(replicas: 1), state: TaskState.Shutdown), 60);
+        (service.SpecVersion, service.Spec.Task.ForceUpdate) = (new ObjectVersion { Index = 6 }, forceUpdate);
+        ClusterTask next = TestObjects.Created(TestObjects.Task("b", service), 2);
+
+        SlotStory slot = Assert.Single(ServiceStory.Of(service, [old, next], [CreateNode("n1", GiB)], _now).Slots);
+
+        Assert.Equal(expected, Assert.Single(slot.Attempts).Text);
+    }
+
     // Explains a prepared task that must wait for another service.
     private static SlotStory ExplainWaiting(string after, Service[] services, ClusterTask[] tasks)
     {
