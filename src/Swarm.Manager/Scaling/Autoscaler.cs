@@ -66,8 +66,9 @@ internal sealed class Autoscaler
         int limit = Math.Max(current, Math.Max(2 * before, before + StepTasks));
         int stable = need >= current ? need : Math.Min(current, _needs[0].Replicas);
         int replicas = Math.Clamp(Math.Min(stable, limit), settings.Min, settings.Max);
+        string needed = need == int.MaxValue ? "more" : need.ToString(CultureInfo.InvariantCulture);
         string why = replicas == need ? ""
-            : need > replicas ? $". This needs {need} tasks, but " + (replicas == settings.Max ? $"the maximum is {replicas}" : "the step is limited")
+            : need > replicas ? $". This needs {needed} tasks, but " + (replicas == settings.Max ? $"the maximum is {replicas}" : "the step is limited")
             : replicas == stable ? $". The highest need in the last {GoDuration.Format(settings.Window)} was {replicas}"
             : $". The range is {settings.Min}..{settings.Max}";
         return (replicas, reason + why);
@@ -113,6 +114,7 @@ internal sealed class Autoscaler
         string name = target.Metric ?? target.Source;
         string Format(double value) => target switch
         {
+            _ when value >= 1e15 => value.ToString("0.###e+0", CultureInfo.InvariantCulture) + (target.IsPercent ? "%" : ""),
             { IsPercent: true } => string.Create(CultureInfo.InvariantCulture, $"{value:0.#}%"),
             { Source: ScalingTarget.Memory } => string.Create(CultureInfo.InvariantCulture, $"{value / (1 << 20):0.#} MiB"),
             _ => value.ToString("0.###", CultureInfo.InvariantCulture),

@@ -81,6 +81,11 @@ public sealed class AutoscalerTests
         Assert.Equal([1, 5, 5, 5, 10, 10, 10, 20, 20, 20, 30], course);
     }
 
+    [Fact]
+    public void Decide_HugeValue_HasAShortReason() => Assert.Equal(
+        (3, "queue: 1e+308 for 1 task, the target is 10 for each task. This needs more tasks, but the maximum is 3"),
+        new Autoscaler(1, Start).Decide(new(1, 3, [Queue], TimeSpan.Zero, ""), 1, [new SourceLoad(Queue, 1e308, 1, 0, true)], true, Start));
+
     private static int Decide(int min, int current, bool isInUse, params SourceLoad[] loads) => new Autoscaler(current, Start)
         .Decide(new(min, 20, [.. loads.Select(static l => l.Target)], TimeSpan.FromMinutes(5), ""), current, loads, isInUse, Start.AddMinutes(5)).Replicas;
 }

@@ -124,9 +124,9 @@ internal sealed class LoadMeter(
             {
                 value.Error = error.Length > 0 ? error : $"the page {address} does not contain it";
             }
-            else if (isCounter)
+            else if (isCounter && double.IsFinite(value.Value) && value.Value >= 0)
             {
-                // The rate needs two values. A counter falls if its program restarts.
+                // The rate needs two values. A counter falls if its program restarts. A rate would hide an invalid value from the leader.
                 string key = $"{service.ServiceId} {value.TaskId} {name}";
                 DateTimeOffset now = _clock.Now;
                 _counters[key] = (value.Value, now);

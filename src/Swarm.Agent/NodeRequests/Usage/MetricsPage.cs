@@ -38,7 +38,7 @@ internal static class MetricsPage
     /// <summary>Adds the samples of a metric.</summary>
     /// <param name="page">The page.</param>
     /// <param name="metric">A name. It can have labels that the samples must have: <c>jobs{queue="mail"}</c>.</param>
-    /// <returns>The sum, which is null without a sample, and NaN with an invalid sample. And whether the metric is a counter.</returns>
+    /// <returns>The sum: null without a sample, NaN with an invalid sample, or the first negative sample. And whether the metric is a counter.</returns>
     public static (double? Sum, bool IsCounter) Find(string page, string metric)
     {
         string[] parts = metric.TrimEnd('}').Split('{');
@@ -59,7 +59,15 @@ internal static class MetricsPage
                 // Labels can contain all characters. A timestamp can follow the value.
                 ReadOnlySpan<char> rest = line[Math.Max(name.Length, line.LastIndexOf('}') + 1)..].TrimStart();
                 ReadOnlySpan<char> number = rest.IndexOfAny(' ', '\t') is >= 0 and var end ? rest[..end] : rest;
-                sum = (sum ?? 0) + (double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out double value) ? value : double.NaN);
+                double value = number switch
+                {
+                    "+Inf" or "Inf" => double.PositiveInfinity,
+                    "-Inf" => double.NegativeInfinity,
+                    _ => double.TryParse(number, NumberStyles.Float, CultureInfo.InvariantCulture, out double parsed) ? parsed : double.NaN,
+                };
+
+                // A negative sample is an error. Other samples must not hide it.
+                sum = sum < 0 ? sum : value < 0 ? value : (sum ?? 0) + value;
             }
         }
 

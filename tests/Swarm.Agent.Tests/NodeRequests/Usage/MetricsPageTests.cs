@@ -17,6 +17,9 @@ public sealed class MetricsPageTests
     [InlineData("# HELP jobs 9\n# TYPE jobs gauge\njobs 1.5e1\njobs_old 100\n", 15.0, false)]
     [InlineData("jobs{queue=\"a} 9\"} 3 1700000000\r\n  jobs {queue=\"b\"}\t4", 7.0, false)]
     [InlineData("# TYPE jobs counter\njobs 3\n# TYPE other gauge\n", 3.0, true)]
+    [InlineData("jobs +Inf", double.PositiveInfinity, false)]
+    [InlineData("jobs -Inf", double.NegativeInfinity, false)]
+    [InlineData("jobs{a=\"0\"} 30\njobs{a=\"1\"} -20\njobs{a=\"2\"} 20", -20.0, false)]
     [InlineData("jobs NaN\njobs 1", double.NaN, false)]
     [InlineData("jobs{queue=\"a\" 1", double.NaN, false)]
     [InlineData("<html>jobs 3</html>\njobs", null, false)]
@@ -49,6 +52,7 @@ public sealed class MetricsPageTests
 
         Assert.Equal(["3"], await MeasureAsync("200 OK", "jobs 3\ncalls_total 100\n"));
         Assert.Equal([$"the page {service.MetricsPage} does not contain it", "8"], await MeasureAsync("200 OK", "calls_total 140\n"));
+        Assert.Equal(["3", "-1"], await MeasureAsync("200 OK", "jobs 3\ncalls_total -1\n"));
         Assert.All(await MeasureAsync("503 Busy", "jobs 0\n"), static error => Assert.Contains("503 (Busy)", error));
 
         async Task<string[]> MeasureAsync(string status, string page)
