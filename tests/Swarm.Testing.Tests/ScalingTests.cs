@@ -165,6 +165,19 @@ public sealed class ScalingTests
     }
 
     [Fact]
+    public async Task FailingService_StopsOnlyWithoutClients()
+    {
+        await using TestCluster cluster = await StartAsync();
+        _balancers[0].Open = 1;
+        await cluster.Client.Services.CreateAsync(Web().Work("missing").Replicas(0, 2).ScaleOn("cpu=80%").Label("swarm.gateway.path", "/"));
+        await cluster.AdvanceAsync(2 * Window);
+        Assert.Equal(1UL, Scaling(cluster).Replicas);
+
+        _balancers[0].Open = 0;
+        await RunsAsync(cluster, "web", 0);
+    }
+
+    [Fact]
     public async Task DownNode_CountsAsAClient_ForALimitedTime()
     {
         await using TestCluster cluster = await StartAsync();

@@ -26,7 +26,7 @@ internal static class ScalingNotes
         string work = settings.Targets.Any(static t => t.Metric is not null) ? " and only metrics of 0" : "";
         string[] down = [.. nodes.Where(static n => n.Status?.State == NodeStatus.Types.State.Down).Select(NameText.Of)];
         return $". The last task stays until the service has had no clients{work} for {GoDuration.Format(settings.Window)}. "
-            + "Idle connections and the checks of monitoring systems count as clients"
+            + "This time starts when the task runs or has failed. Idle connections and the checks of monitoring systems count as clients"
             + (down.Length == 0 ? "" : $". Nodes that are DOWN count, too, for at most one hour: {NameText.List(down)}");
     }
 

@@ -164,10 +164,17 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             entry.Autoscaler.Keep(current, now);
         }
 
+        // A slow start must be able to end, also if its client has left. But tasks that fail can start again forever.
+        bool isStarting = running.Length == 0 && tasks.Any(static t => RestartBackoff.GetRestarts(t) == 0 && !t.ObservedState().IsTerminal());
+
         // A service that is still closed has waited too long for a node.
         bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(GetNodes(state), now))
-            || entry.WasUsed || silent.Count > 0 || running.Length == 0 || entry.IsClosed;
-        (int replicas, string reason) = entry.Autoscaler.Decide(settings, current, [.. loads.Select(static l => l.Load)], isInUse, now);
+            || entry.WasUsed || silent.Count > 0 || isStarting || entry.IsClosed;
+
+        // Failed tasks never report values. Without clients, they count as idle.
+        bool hasFailed = settings.Min == 0 && running.Length == 0 && !isInUse;
+        SourceLoad[] values = [.. loads.Select(l => hasFailed && !l.Load.IsTotal ? l.Load with { Measured = 1 } : l.Load)];
+        (int replicas, string reason) = entry.Autoscaler.Decide(settings, current, values, isInUse, now);
         entry.WasUsed = false;
         entry.SetClosed(replicas == 0 && (current > 0 || entry.IsClosed), now);
         if (replicas > 0 && replicas != current)
