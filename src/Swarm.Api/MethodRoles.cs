@@ -100,6 +100,8 @@ public static class MethodRoles
             "RollBack");
         Add(table, Nodes, "/swarm.ext.v1.Scaling/",
             "Report");
+        Add(table, AllowedCallers.Manager, "/swarm.ext.v1.ServedNodes/",
+            "Report", "Write");
         Add(table, Readers, "/swarm.ext.v1.Usage/",
             "Read");
         return table.ToFrozenDictionary(StringComparer.Ordinal);

@@ -77,7 +77,6 @@ public sealed class SwarmManager : IAsyncDisposable
         _dispatcher = new DispatcherService(
             Writer, options.Dispatcher, Box("dispatcher"), nodeId, options.AdvertiseAddress, ids, random.NextUInt64(), Log<DispatcherService>());
         _group = log.Connect(new ManagerContext(options, nodeId, Writer, ManagerStatuses, _parts, mailboxes, random, loggers));
-        _dispatcher.FindEndedLeader = _group.FindEndedLeaderAsync;
         options.Ca.AcceptManagers |= _group.CanChange;
         (TimeProvider time, IExternalAuthority? external) = (_mailbox.Time, options.ExternalAuthority);
         Func<CancellationToken, Task<StoreView>> read = _group.ReadAsync;
@@ -122,6 +121,7 @@ public sealed class SwarmManager : IAsyncDisposable
         LocalServices = _group.ToLocalServices(new SecuredServices(this,
         [
             Dispatcher.BindService(_dispatcher),
+            _dispatcher.UseGroup(_group),
             CA.BindService(new CaService(Writer)),
             NodeCA.BindService(nodeCa),
             LogBroker.BindService(logBroker),

@@ -62,6 +62,18 @@ internal sealed class TimerQueue<T>
         return true;
     }
 
+    /// <summary>Removes and returns all timers that are due.</summary>
+    public IReadOnlyList<T> TakeDue(DateTimeOffset now)
+    {
+        List<T>? keys = null;
+        while (TryTakeDue(now, out T key))
+        {
+            (keys ??= []).Add(key);
+        }
+
+        return keys ?? (IReadOnlyList<T>)[];
+    }
+
     public void Clear()
     {
         _order.Clear();

@@ -39,6 +39,12 @@ internal interface IManagerGroup
     /// <returns>The id of its node if it has ended, otherwise null.</returns>
     Task<string?> FindEndedLeaderAsync() => Task.FromResult<string?>(null);
 
+    /// <summary>Checks whether the process of another manager has ended. A manager that only does not respond has not ended.</summary>
+    Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
+
+    /// <summary>Knows the route to the leader. Null if no other manager can be the leader.</summary>
+    LeaderForwarding? Forwarding => null;
+
     /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
     Task<StoreView> ReadAsync(CancellationToken cancellationToken);
 

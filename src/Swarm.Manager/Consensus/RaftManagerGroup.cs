@@ -65,6 +65,8 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public IReadOnlyList<string> Features => [RaftTransport.LinkFeature];
 
+    public LeaderForwarding Forwarding => _forwarding;
+
     public bool HasLeader => _forwarding.HasLeader;
 
     public DateTimeOffset? NoLeaderSince => _forwarding.NoLeaderSince;
@@ -104,6 +106,9 @@ internal sealed class RaftManagerGroup : IManagerGroup
     public async Task<string?> FindEndedLeaderAsync() =>
         _consensus.Members.Find(Volatile.Read(ref _otherLeader)) is { } former && await _consensus.Transport.HasEndedAsync(former.Id)
             ? former.NodeId : null;
+
+    public async Task<bool> HasEndedAsync(string nodeId) =>
+        _consensus.Members.FindByNode(nodeId) is { } member && await _consensus.Transport.HasEndedAsync(member.RaftId);
 
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 

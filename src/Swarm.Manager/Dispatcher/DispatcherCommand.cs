@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf.WellKnownTypes;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Store;
@@ -20,6 +21,35 @@ internal abstract record DispatcherCommand(string Name)
 
     /// <summary>A task status that a node reported.</summary>
     public sealed record StatusWrite(string NodeId, string TaskId, ClusterTaskStatus Status, long Request, int Size);
+
+    /// <summary>A write for the nodes that one manager serves. A follower sends it to the leader.</summary>
+    public abstract record ForNodes(string Name) : DispatcherCommand(Name)
+    {
+        public abstract ServedNodeWrites ToRequest();
+
+        public static ForNodes FromRequest(ServedNodeWrites request, string appliedBy) => request switch
+        {
+            { Rejection: { } rejection } => new RejectTask(appliedBy, rejection.TaskId, rejection.Reason),
+            { Release: { } release } => new ReleaseVolumes(release.NodeId, release.VolumeIds),
+            _ => new WriteStatuses(
+                appliedBy,
+                [.. request.Statuses.Where(static s => s.Status is not null).Select(static s => new StatusWrite(s.NodeId, s.TaskId, s.Status, 0, 0))]),
+        };
+    }
+
+    /// <summary>Records that a node no longer uses volumes.</summary>
+    public sealed record ReleaseVolumes(string NodeId, IReadOnlyList<string> VolumeIds) : ForNodes("dispatcher.volumes")
+    {
+        public override ServedNodeWrites ToRequest() => new() { Release = new() { NodeId = NodeId, VolumeIds = { VolumeIds } } };
+
+        public override void Apply(IStoreTransaction transaction)
+        {
+            foreach (string id in VolumeIds)
+            {
+                VolumeWrites.SetReleased(transaction, id, NodeId);
+            }
+        }
+    }
 
     /// <summary>Writes the status of nodes, and their descriptions if they are set.</summary>
     public sealed record WriteNodes(IReadOnlyList<NodeWrite> Nodes) : DispatcherCommand("dispatcher.nodes")
@@ -75,8 +105,13 @@ internal abstract record DispatcherCommand(string Name)
     }
 
     /// <summary>Writes task statuses. Ignores a status that is unchanged, or that would move the task back to an earlier state.</summary>
-    public sealed record WriteStatuses(string AppliedBy, IReadOnlyList<StatusWrite> Statuses) : DispatcherCommand("dispatcher.statuses")
+    public sealed record WriteStatuses(string AppliedBy, IReadOnlyList<StatusWrite> Statuses) : ForNodes("dispatcher.statuses")
     {
+        public override ServedNodeWrites ToRequest() => new()
+        {
+            Statuses = { Statuses.Select(static s => new ServedNodeWrites.Types.Update { NodeId = s.NodeId, TaskId = s.TaskId, Status = s.Status }) },
+        };
+
         public override void Apply(IStoreTransaction transaction)
         {
             foreach (StatusWrite write in Statuses)
@@ -115,8 +150,10 @@ internal abstract record DispatcherCommand(string Name)
     }
 
     /// <summary>Rejects a task before its node starts it.</summary>
-    public sealed record RejectTask(string AppliedBy, string TaskId, string Reason) : DispatcherCommand("dispatcher.reject")
+    public sealed record RejectTask(string AppliedBy, string TaskId, string Reason) : ForNodes("dispatcher.reject")
     {
+        public override ServedNodeWrites ToRequest() => new() { Rejection = new() { TaskId = TaskId, Reason = Reason } };
+
         public override void Apply(IStoreTransaction transaction)
         {
             if (transaction.Get<ClusterTask>(TaskId) is { } task && CanBeRejected(task))

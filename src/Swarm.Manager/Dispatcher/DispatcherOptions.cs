@@ -13,7 +13,8 @@ public sealed class DispatcherOptions
     public int HeartbeatGraceMultiplier { get; set; } = SwarmDefaults.HeartbeatGraceMultiplier;
 
     /// <summary>
-    /// The same number after a change of leader, because every node must first connect to the new leader. This extra time ends when nearly
+    /// The same number after a change of leader, because the nodes of the former leader must find another manager.
+    /// This extra time ends when nearly
     /// all nodes have connected: at most 1 % of the nodes and one more node are missing. Then the missing nodes have the time of
     /// <see cref="HeartbeatGraceMultiplier"/>, but at least two more periods. Minimum: <see cref="HeartbeatGraceMultiplier"/>. Default: 6.
     /// </summary>
@@ -82,7 +83,7 @@ public sealed class DispatcherOptions
     internal static readonly TimeSpan GossipPortDelay = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// Provides the data of secrets that have a driver. All managers need it, because each of them can become the leader. Default: null.
+    /// Provides the data of secrets that have a driver. All managers need it, because each of them serves nodes. Default: null.
     /// Then tasks with such secrets are rejected. A node of Swarm.Hosting sets it.
     /// </summary>
     public ISecretDriver? SecretDriver { get; set; }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 
@@ -27,6 +28,18 @@ internal abstract record DispatcherOutput : ReactorOutput
 
     /// <summary>Check whether the process of the former leader has ended, and report it if so.</summary>
     public sealed record CheckFormerLeader : DispatcherOutput;
+
+    /// <summary>Check whether the process of a follower has ended. If so, report this with the nodes that it served.</summary>
+    public sealed record CheckManager(string ManagerId, IReadOnlyList<string> NodeIds) : DispatcherOutput;
+
+    /// <summary>Send changes of sessions to the leader, then report the response.</summary>
+    public sealed record Report(ServedNodeChanges Changes) : DispatcherOutput;
+
+    /// <summary>Call <see cref="DispatcherCore.ExpectLeader"/> with the current time.</summary>
+    public sealed record ExpectLeader : DispatcherOutput;
+
+    /// <summary>Close the link to the leader, and open a new one.</summary>
+    public sealed record CloseLink : DispatcherOutput;
 
     /// <summary>Request the data of a secret for one task from its driver, then report the response.</summary>
     public sealed record RequestSecret(long Request, SecretSpec Secret, ClusterTask Task) : DispatcherOutput;

@@ -27,6 +27,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     private readonly string _managerNodeId;
     private readonly string _localAddr;
     private volatile IReadOnlyList<WeightedPeer> _managers = [];
+    private IManagerGroup? _group;
+    private LeaderLink? _link;
     private int _connectedNodes;
     private long _lostNodes;
 
@@ -63,11 +65,30 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     /// <summary>Gets the number of connected and lost nodes.</summary>
     public DispatcherStatistics Statistics => new(Volatile.Read(ref _connectedNodes), Volatile.Read(ref _lostNodes));
 
-    /// <summary>Returns the node id of the former leader if its process has ended, otherwise null. Set it before the start.</summary>
-    public Func<Task<string?>> FindEndedLeader { get; set; } = static () => Task.FromResult<string?>(null);
+    /// <summary>Lets this manager serve nodes while another manager of the group is the leader. Call it before the start.</summary>
+    /// <returns>The service for the reports of the other managers.</returns>
+    public ServerServiceDefinition UseGroup(IManagerGroup group)
+    {
+        _group = group;
+        if (group.Forwarding is { } leaders)
+        {
+            _core.CanFollow = true;
+            _link = new LeaderLink(leaders, _writer, _reactor, _core);
+        }
+
+        return ServedNodes.BindService(new ServedNodesService(_writer, _reactor, _core, _managerNodeId));
+    }
 
     /// <summary>Starts to process changes of the store.</summary>
-    public void Start() => _reactor.Start();
+    public void Start()
+    {
+        _reactor.Start();
+        if (_link is { } link)
+        {
+            _group!.Forwarding!.Changed += (_, _) => _reactor.Mailbox.Post(link.Run);
+            _reactor.Mailbox.Post(link.Run);
+        }
+    }
 
     /// <summary>Sets the managers that nodes can connect to.</summary>
     /// <param name="managers">The managers, with their node ids and addresses.</param>
@@ -77,14 +98,21 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _reactor.Mailbox.Post(() => _reactor.Step(_ => _core.SetManagers(managers)));
     }
 
-    public override Task Session(SessionRequest request, IServerStreamWriter<SessionMessage> responseStream, ServerCallContext context)
+    public override async Task Session(SessionRequest request, IServerStreamWriter<SessionMessage> responseStream, ServerCallContext context)
     {
         ICallerIdentity caller = context.GetCaller();
         string addr = GetAddress(caller);
         NodeDescription? description = request.Description is null
             ? null
             : KnownCertificates.AddSession(request.Description, caller.CertificateDigest);
-        return _reactor.ServeAsync(
+
+        // The node stops all tasks that are missing from its assignments. So this manager must know all that its last manager knew.
+        if (_link is not null)
+        {
+            await _group!.ReadAsync(context.CancellationToken);
+        }
+
+        await _reactor.ServeAsync(
             responseStream,
             (stream, now) => _core.OpenSession(stream, caller.NodeId, request.SessionId, description, addr, now),
             context.CancellationToken);
@@ -129,7 +157,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
                 }
                 else
                 {
-                    _core.OnNodeShutdown(number, nodeId, request.SessionId);
+                    _core.OnNodeShutdown(number, nodeId, request.SessionId, now);
                 }
             },
             context.CancellationToken);
@@ -137,7 +165,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
 
     /// <summary>Checks the session of a node, for services that depend on it.</summary>
     /// <exception cref="SwarmException">
-    /// This manager is not the leader, the node is not registered, or the session id is wrong.
+    /// This manager serves no nodes, the node is not registered, or the session id is wrong.
     /// </exception>
     internal Task CheckSessionAsync(string nodeId, string sessionId) =>
         _reactor.Mailbox.InvokeAsync(() => _reactor.Step(_ => _core.CheckSession(nodeId, sessionId)));
@@ -151,10 +179,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             _reactor.Step(_ => _core.CheckSession(nodeId, request.SessionId));
             if (released.Length > 0)
             {
-                await _writer.SubmitAsync(
-                    "dispatcher.volumes",
-                    tx => Array.ForEach(released, id => VolumeWrites.SetReleased(tx, id, nodeId)),
-                    context.CancellationToken);
+                await WriteAsync(new DispatcherCommand.ReleaseVolumes(nodeId, released), context.CancellationToken);
             }
 
             return new UpdateVolumeStatusResponse();
@@ -233,9 +258,22 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _reactor.Step(now => _core.OnSecret(request.Request, data, error, now));
     }
 
+    private Task WriteAsync(DispatcherCommand command, CancellationToken cancellationToken) =>
+        command is DispatcherCommand.ForNodes write && _link is not null
+            ? _link.WriteAsync(write, cancellationToken)
+            : _writer.SubmitAsync(command.Name, command.Apply, cancellationToken);
+
+    private async void CheckManager(DispatcherOutput.CheckManager check)
+    {
+        if (check.NodeIds.Count > 0 && _group is not null && await _group.HasEndedAsync(check.ManagerId))
+        {
+            _reactor.Step(now => _core.OnManagerEnded(check.NodeIds, now));
+        }
+    }
+
     private async void CheckFormerLeader()
     {
-        if (await FindEndedLeader() is { } nodeId)
+        if (_group is not null && await _group.FindEndedLeaderAsync() is { } nodeId)
         {
             _reactor.Step(now => _core.OnFormerLeaderEnded(nodeId, now));
         }
@@ -246,7 +284,19 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         switch (output)
         {
             case DispatcherOutput.Post post:
-                _reactor.Post(post.Command.Name, post.Command.Apply, (error, now) => _core.OnPosted(post.Id, error, now));
+                _reactor.Run(post.Command.Name, () => WriteAsync(post.Command, _reactor.Stopping), (error, now) => _core.OnPosted(post.Id, error, now));
+                break;
+            case DispatcherOutput.Report report:
+                _link!.Send(report.Changes);
+                break;
+            case DispatcherOutput.CloseLink:
+                _link!.Close();
+                break;
+            case DispatcherOutput.ExpectLeader:
+                _reactor.Step(_core.ExpectLeader);
+                break;
+            case DispatcherOutput.CheckManager check:
+                CheckManager(check);
                 break;
             case DispatcherOutput.CheckFormerLeader:
                 CheckFormerLeader();
@@ -258,8 +308,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     }
 }
 
-/// <summary>Numbers about the nodes of a cluster, from the view of one manager. Only the leader has sessions with nodes.</summary>
-/// <param name="ConnectedNodes">The number of nodes with an open session now.</param>
+/// <summary>Numbers about the nodes of a cluster, from the view of one manager.</summary>
+/// <param name="ConnectedNodes">The number of nodes that have an open session with this manager now.</param>
 /// <param name="LostNodes">
 /// How often a node became DOWN since the start of this manager, because its heartbeats were missing. An announced shutdown does not count.
 /// </param>

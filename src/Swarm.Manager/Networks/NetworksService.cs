@@ -62,45 +62,34 @@ internal sealed class NetworksService : IAsyncDisposable, IStartable
         }
 
         FollowNetworksRequest first = requests.Current;
-        await _dispatcher.CheckSessionAsync(nodeId, first.SessionId);
+
+        // The leader does not know the sessions of other managers. The certificate proves the identity in both cases.
+        if (!ForwardedIdentity.IsForwarded(context.RequestHeaders))
+        {
+            await _dispatcher.CheckSessionAsync(nodeId, first.SessionId);
+        }
+
         await _reactor.ServeAsync(
             responses,
             (stream, now) =>
             {
                 _core.Open(stream, nodeId, now);
                 _core.SetStopping(nodeId, first.StoppingTasks, now);
-                _ = ReadRequestsAsync(stream, nodeId, requests, context.CancellationToken);
+                _ = _reactor.ReadAsync(stream, requests, (request, time) => OnRequest(stream, nodeId, request, time), context.CancellationToken);
             },
             context.CancellationToken);
     }
 
-    private async Task ReadRequestsAsync(
-        long stream, string nodeId, IAsyncStreamReader<FollowNetworksRequest> requests, CancellationToken cancellationToken)
+    private void OnRequest(long stream, string nodeId, FollowNetworksRequest request, DateTimeOffset now)
     {
-        try
+        if (request.SessionId.Length > 0)
         {
-            while (await requests.MoveNext(cancellationToken))
-            {
-                FollowNetworksRequest request = requests.Current;
-                _reactor.Step(now =>
-                {
-                    if (request.SessionId.Length > 0)
-                    {
-                        _core.SetStopping(nodeId, request.StoppingTasks, now);
-                    }
-                    else
-                    {
-                        _core.OnApplied(stream, request.Applied, now);
-                    }
-                });
-            }
+            _core.SetStopping(nodeId, request.StoppingTasks, now);
         }
-        catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
+        else
         {
-            // The call has ended, or this manager is stopping.
+            _core.OnApplied(stream, request.Applied, now);
         }
-
-        _reactor.Close(stream, null);
     }
 
     private void UpdateStatistics()

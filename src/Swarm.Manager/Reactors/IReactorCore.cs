@@ -26,6 +26,9 @@ internal interface IReactorCore
     /// <summary>This manager is no longer the leader.</summary>
     void StopLeading();
 
+    /// <summary>This manager stops. By default, this is the same as <see cref="StopLeading"/>.</summary>
+    void Stop() => StopLeading();
+
     /// <summary>
     /// Processes the complete state. Called once, before the other methods. Does nothing by default: a state machine that works only on the
     /// leader reads the state in <see cref="StartLeading"/>.

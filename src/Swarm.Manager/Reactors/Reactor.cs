@@ -74,6 +74,9 @@ internal sealed class Reactor : IAsyncDisposable
     /// </summary>
     public CancellationToken Leading => _leading.Token;
 
+    /// <summary>True after the reactor has stopped. Read this property in the mailbox.</summary>
+    public bool IsStopped => _stopped;
+
     private bool IsRunning => _feed is not null && !_stopped;
 
     // Do not use the wall clock. If somebody changes it, heartbeats would seem to be missing.
@@ -167,6 +170,25 @@ internal sealed class Reactor : IAsyncDisposable
             }
         });
 
+    /// <summary>Passes the requests of a stream to the state machine, and closes the stream at their end. Call this method only in the mailbox.</summary>
+    public async Task ReadAsync<T>(long stream, IAsyncStreamReader<T> requests, Action<T, DateTimeOffset> input, CancellationToken cancellationToken)
+    {
+        try
+        {
+            while (await requests.MoveNext(cancellationToken))
+            {
+                T request = requests.Current;
+                Step(now => input(request, now));
+            }
+        }
+        catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
+        {
+            // The call has ended, or this manager is stopping.
+        }
+
+        Close(stream, null);
+    }
+
     /// <summary>Closes a stream if it is still open. Call this method only in the mailbox.</summary>
     public void Close(long stream, SwarmException? reason) => _streams.GetValueOrDefault(stream)?.TryComplete(reason);
 
@@ -209,12 +231,16 @@ internal sealed class Reactor : IAsyncDisposable
     });
 
     /// <summary>Submits a write, then reports the result in the mailbox.</summary>
-    public async void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended)
+    public void Post(string name, Action<IStoreTransaction> write, Action<SwarmException?, DateTimeOffset> ended) =>
+        Run(name, () => _writer.SubmitAsync(name, write, Stopping), ended);
+
+    /// <summary>Runs a write that can also go to another manager, then reports the result in the mailbox.</summary>
+    public async void Run(string name, Func<Task> write, Action<SwarmException?, DateTimeOffset> ended)
     {
         SwarmException? error = null;
         try
         {
-            await _writer.SubmitAsync(name, write, Stopping);
+            await write();
         }
         catch (SwarmException e)
         {
@@ -250,7 +276,7 @@ internal sealed class Reactor : IAsyncDisposable
         _feed.Dispose();
         await Mailbox.InvokeAsync(() =>
         {
-            Step(_ => _core.StopLeading());
+            Step(_ => _core.Stop());
             _leading.Cancel();
             _stopping.Cancel();
             return _stopped = true;

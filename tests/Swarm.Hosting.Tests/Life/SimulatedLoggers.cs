@@ -20,12 +20,12 @@ internal sealed class SimulatedLoggers(Action<string> write) : ILoggerFactory, I
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Debug;
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
     {
-        if (IsEnabled(logLevel))
+        if (logLevel >= LogLevel.Information || eventId.Name == "SessionOpened")
         {
             write(formatter(state, exception));
         }

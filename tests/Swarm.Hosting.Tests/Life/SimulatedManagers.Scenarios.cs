@@ -78,9 +78,15 @@ internal sealed partial class SimulatedManagers
     }
 
     /// <summary>Makes all nodes managers.</summary>
-    public void PromoteAll()
+    public void PromoteAll() => Promote(Nodes);
+
+    /// <summary>Interrupts the network between two nodes.</summary>
+    public void Cut(SimulatedNode one, SimulatedNode other) => _network.Cut(one.Name, other.Name);
+
+    /// <summary>Makes some nodes managers.</summary>
+    public void Promote(IEnumerable<SimulatedNode> nodes)
     {
-        foreach (SimulatedNode node in Nodes)
+        foreach (SimulatedNode node in nodes)
         {
             _operator.SetRole(node, NodeRole.Manager);
         }

@@ -54,6 +54,9 @@ internal sealed class DispatcherHarness
     /// <summary>The requests to secret drivers.</summary>
     public List<DispatcherOutput.RequestSecret> SecretRequests { get; } = [];
 
+    /// <summary>The outputs and messages for other managers.</summary>
+    public List<ReactorOutput> ToManagers { get; } = [];
+
     public int PostsHeld => _posts.Count;
 
     public void Lead()
@@ -204,6 +207,12 @@ internal sealed class DispatcherHarness
                 break;
             case DispatcherOutput.RequestSecret request:
                 SecretRequests.Add(request);
+                break;
+            case DispatcherOutput.ExpectLeader:
+                Core.ExpectLeader(Now);
+                break;
+            case DispatcherOutput.Report or DispatcherOutput.CloseLink or DispatcherOutput.CheckManager or ReactorOutput.Send:
+                ToManagers.Add(output);
                 break;
             case ReactorOutput.Respond answer:
                 Responses.Add(answer.Request, answer.Error);

@@ -85,8 +85,8 @@ public sealed class DispatcherShutdownTests
     public void Shutdown_WrongSession_IsRejected()
     {
         Lead();
-        Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n1", "other")).Message);
-        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n2", "other")).Code);
+        Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n1", "other", _h.Now)).Message);
+        Assert.Equal(SwarmErrorCode.NotFound, Assert.Throws<SwarmException>(() => _h.Core.OnNodeShutdown(Call, "n2", "other", _h.Now)).Code);
         Assert.Equal(State.Ready, Stored.Status.State);
     }
 
@@ -180,7 +180,7 @@ public sealed class DispatcherShutdownTests
 
     private void Announce(string session)
     {
-        _h.Core.OnNodeShutdown(Call, "n1", session);
+        _h.Core.OnNodeShutdown(Call, "n1", session, _h.Now);
         _h.ExecuteOutputs();
     }
 

@@ -16,7 +16,7 @@ public sealed class DispatcherStatisticsTests
         string session = _h.Register("stopped");
         Assert.Equal((2, 0), (_h.Core.ConnectedNodes, _h.Core.LostNodes));
 
-        _h.Core.OnNodeShutdown(1, "stopped", session);
+        _h.Core.OnNodeShutdown(1, "stopped", session, _h.Now);
         _h.ExecuteOutputs();
         _h.Advance(TimeSpan.FromMinutes(1));
 

@@ -12,38 +12,40 @@ public sealed class NodeLivenessTests
 
     private readonly TestState _state = new();
     private readonly DispatcherOutputs _outputs = new();
+    private readonly Heartbeats _heartbeats;
     private readonly NodeLiveness _liveness;
 
     public NodeLivenessTests()
     {
         var options = new DispatcherOptions { HeartbeatJitter = 0, MaxWriteItems = 2 };
-        _liveness = new NodeLiveness(options, "manager", new SeededRandom(1), _outputs);
+        _heartbeats = new Heartbeats(options, new SeededRandom(1));
+        _liveness = new NodeLiveness(options, "manager", _heartbeats, _outputs);
     }
 
     [Fact]
     public void Connected_WithoutHeartbeats_IsMissingOnce()
     {
-        _liveness.OnConnected("n1", _state.Now);
-        _liveness.OnConnected("n2", _state.Now + Period);
+        _heartbeats.OnConnected("n1", _state.Now);
+        _heartbeats.OnConnected("n2", _state.Now + Period);
 
-        Assert.Equal(_state.Now + (3 * Period), _liveness.NextTimer);
-        Assert.Empty(OnTimer(2.9));
-        Assert.Equal(["n1"], OnTimer(3));
-        Assert.Equal(["n2"], OnTimer(9));
-        Assert.Null(_liveness.NextTimer);
+        Assert.Equal(_state.Now + (3 * Period), _heartbeats.NextTimer);
+        Assert.Empty(Silent(2.9));
+        Assert.Equal(["n1"], Silent(3));
+        Assert.Equal(["n2"], Silent(9));
+        Assert.Null(_heartbeats.NextTimer);
     }
 
     [Fact]
     public void Heartbeat_CountsOnlyWhileConnected()
     {
-        _liveness.OnConnected("n1", _state.Now);
-        _liveness.OnConnected("n2", _state.Now);
+        _heartbeats.OnConnected("n1", _state.Now);
+        _heartbeats.OnConnected("n2", _state.Now);
 
-        Assert.Equal(Period, _liveness.OnHeartbeat("n1", isConnected: true, _state.Now + (2 * Period)));
-        Assert.Equal(Period, _liveness.OnHeartbeat("n2", isConnected: false, _state.Now + (2 * Period)));
+        Assert.Equal(Period, _heartbeats.OnHeartbeat("n1", isConnected: true, _state.Now + (2 * Period)));
+        Assert.Equal(Period, _heartbeats.OnHeartbeat("n2", isConnected: false, _state.Now + (2 * Period)));
 
-        Assert.Equal(["n2"], OnTimer(4));
-        Assert.Equal(["n1"], OnTimer(5));
+        Assert.Equal(["n2"], Silent(4));
+        Assert.Equal(["n1"], Silent(5));
     }
 
     [Fact]
@@ -101,12 +103,22 @@ public sealed class NodeLivenessTests
     {
         Cluster cluster = TestObjects.Cluster();
         cluster.Spec.Dispatcher.HeartbeatPeriod = new() { Seconds = -1 };
-        _liveness.SetPeriod(cluster);
-        Assert.Equal(Period, _liveness.OnHeartbeat("n1", isConnected: false, _state.Now));
+        _heartbeats.SetPeriod(cluster, nodes: 1);
+        Assert.Equal(Period, _heartbeats.OnHeartbeat("n1", isConnected: false, _state.Now));
 
         cluster.Spec.Dispatcher.HeartbeatPeriod = new() { Seconds = 315_576_000_000 };
-        _liveness.SetPeriod(cluster);
-        Assert.Equal(TimeSpan.FromDays(1), _liveness.OnHeartbeat("n1", isConnected: false, _state.Now));
+        _heartbeats.SetPeriod(cluster, nodes: 1);
+        Assert.Equal(TimeSpan.FromDays(1), _heartbeats.OnHeartbeat("n1", isConnected: false, _state.Now));
+    }
+
+    [Theory]
+    [InlineData(2_500, 5)]
+    [InlineData(10_000, 20)]
+    public void SetPeriod_ManyNodes_KeepsTheRateOfHeartbeats(int nodes, int seconds)
+    {
+        _heartbeats.SetPeriod(TestObjects.Cluster(), nodes);
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), _heartbeats.Period);
     }
 
     [Fact]
@@ -148,6 +160,8 @@ public sealed class NodeLivenessTests
 
     private static string TaskIds(ReactorOutput output) => string.Join(
         ' ', Assert.IsType<DispatcherCommand.OrphanTasks>(Assert.IsType<DispatcherOutput.Post>(output).Command).TaskIds);
+
+    private IReadOnlyList<string> Silent(double periods) => _heartbeats.OnTimer(_state.Now + (periods * Period));
 
     private IReadOnlyList<string> OnTimer(double periods) => _liveness.OnTimer(_state.View, _state.Now + (periods * Period));
 }

@@ -36,9 +36,9 @@ public sealed class NodeSessionsTests
         Open(1, "", isNew: true);
         string id = Open(2, "other", isNew: true).Id;
 
-        SwarmException e = Assert.Throws<SwarmException>(() => _sessions.Open(3, "n1", "", _state.Now + TimeSpan.FromSeconds(7.9), out _));
+        SwarmException e = Assert.Throws<SwarmException>(() => _sessions.Open(3, _state.Get<Node>("n1")!, "", _state.Now + TimeSpan.FromSeconds(7.9), out _));
         Assert.Equal((SwarmErrorCode.Unavailable, id), (e.Code, _sessions.Check("n1", id).Id));
-        _sessions.Open(4, "n1", "", _state.Now + TimeSpan.FromSeconds(8), out bool isNew);
+        _sessions.Open(4, _state.Get<Node>("n1")!, "", _state.Now + TimeSpan.FromSeconds(8), out bool isNew);
 
         Assert.True(isNew);
         Assert.Equal("session invalid", Assert.Throws<SwarmException>(() => _sessions.Check("n1", id)).Message);
@@ -109,7 +109,7 @@ public sealed class NodeSessionsTests
 
     private NodeSession Open(long stream, string sessionId, bool isNew)
     {
-        NodeSession session = _sessions.Open(stream, "n1", sessionId, _state.Now, out bool found);
+        NodeSession session = _sessions.Open(stream, _state.Get<Node>("n1")!, sessionId, _state.Now, out bool found);
         Assert.Equal(isNew, found);
         return session;
     }

@@ -31,8 +31,8 @@ public sealed class NodeStatusWritesTests
         _writes.PostNext(_state.View);
         Assert.Empty(_outputs.Take());
 
-        Assert.Equal(["n1", "n2"], Ended(first, null));
-        Assert.Equal(["n3"], Ended(Posted(), null));
+        Assert.Equal(["n1", "n2"], End(first, null));
+        Assert.Equal(["n3"], End(Posted(), null));
         Assert.Empty(_outputs.Take());
     }
 
@@ -56,7 +56,7 @@ public sealed class NodeStatusWritesTests
         DispatcherOutput.Post failed = Posted();
         _writes.Add("n1", State.Disconnected, "lost");
 
-        Assert.Empty(Ended(failed, Error));
+        End(failed, Error);
         Assert.Empty(_outputs.Take());
         Assert.Equal(_state.Now + TimeSpan.FromSeconds(1), _writes.NextTimer);
         _writes.OnTimer(_state.View, _writes.NextTimer!.Value);
@@ -70,7 +70,7 @@ public sealed class NodeStatusWritesTests
     public void PostNext_AfterAnError_WaitsForTheRetryDelay()
     {
         Add("n1");
-        Assert.Empty(Ended(Posted(), Error));
+        End(Posted(), Error);
 
         Add("n2");
         Assert.Empty(_outputs.Take());
@@ -80,15 +80,15 @@ public sealed class NodeStatusWritesTests
     }
 
     [Fact]
-    public void OnPosted_NodeRemoved_Ends()
+    public void OnPosted_NodeRemoved_IsNotRetried()
     {
         Add("n1", "n2");
         DispatcherOutput.Post first = Posted();
         _state.Remove<Node>("n2");
 
-        Assert.Equal(["n2"], Ended(first, Error));
+        End(first, Error);
         _writes.OnTimer(_state.View, _writes.NextTimer!.Value);
-        Assert.Equal(["n1"], Ended(Posted(), null));
+        Assert.Equal(["n1"], End(Posted(), null));
     }
 
     [Fact]
@@ -97,27 +97,16 @@ public sealed class NodeStatusWritesTests
         Add("n1");
         for (int i = 0; i < 20; i++)
         {
-            Assert.Empty(Ended(Posted(), Error));
+            End(Posted(), Error);
             _writes.OnTimer(_state.View, _writes.NextTimer!.Value);
         }
 
         Add("n2");
-        Assert.Empty(Ended(Posted(), Error));
+        End(Posted(), Error);
         _writes.OnTimer(_state.View, _writes.NextTimer!.Value);
 
-        Assert.Equal(["n2"], Ended(Posted(), null));
-        Assert.Equal(["n1"], Ended(Posted(), null));
-    }
-
-    [Fact]
-    public void Clear_WriteInFlight_IgnoresItsResult()
-    {
-        Add("n1", "n2", "n3");
-        DispatcherOutput.Post first = Posted();
-        _writes.Clear();
-
-        Assert.Empty(Ended(first, null));
-        Assert.Empty(_outputs.Take());
+        Assert.Equal(["n2"], End(Posted(), null));
+        Assert.Equal(["n1"], End(Posted(), null));
     }
 
     private static IReadOnlyList<DispatcherCommand.NodeWrite> Writes(DispatcherOutput.Post post) =>
@@ -135,6 +124,10 @@ public sealed class NodeStatusWritesTests
 
     private DispatcherOutput.Post Posted() => Assert.IsType<DispatcherOutput.Post>(Assert.Single(_outputs.Take()));
 
-    private IEnumerable<string> Ended(DispatcherOutput.Post post, SwarmException? error) =>
-        _writes.OnPosted(post.Id, error, _state.View, _state.Now).Select(write => write.NodeId);
+    // Returns the nodes of the write.
+    private IEnumerable<string> End(DispatcherOutput.Post post, SwarmException? error)
+    {
+        _writes.OnPosted(post.Id, error, _state.View, _state.Now);
+        return Writes(post).Select(write => write.NodeId);
+    }
 }

@@ -260,6 +260,31 @@ internal sealed class ForwardedCall
         }
     }
 
+    /// <summary>Opens a session on this manager, as soon as it has contact with a leader. Forwards it to a leader of an earlier version.</summary>
+    public async Task SessionAsync<TRequest, TResponse>(
+        Method<TRequest, TResponse> method,
+        TRequest request,
+        IServerStreamWriter<TResponse> responses,
+        ServerStreamingServerMethod<TRequest, TResponse> handler)
+        where TRequest : class
+        where TResponse : class
+    {
+        while (await RouteAsync() is { ServesAllNodes: false } && _owner.ServesSessionOf(_context))
+        {
+            try
+            {
+                await handler(request, new ResponseWriter<TResponse>(this, responses), _context);
+                return;
+            }
+            catch (SwarmException e) when (e.Code == SwarmErrorCode.NotLeader && !_hasResponded)
+            {
+                await WaitBeforeRetryAsync(e);
+            }
+        }
+
+        await ServerStreamingAsync(method, request, responses, handler);
+    }
+
     public Task<TResponse> ClientStreamingAsync<TRequest, TResponse>(
         Method<TRequest, TResponse> method, IAsyncStreamReader<TRequest> requests, ClientStreamingServerMethod<TRequest, TResponse> handler)
         where TRequest : class

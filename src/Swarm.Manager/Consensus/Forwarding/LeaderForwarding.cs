@@ -73,6 +73,9 @@ internal sealed class LeaderForwarding : IAsyncDisposable
         OnChanged(this, EventArgs.Empty);
     }
 
+    /// <summary>Raised after the leader has changed. Handlers must return immediately.</summary>
+    public event EventHandler? Changed;
+
     /// <summary>True if this manager can execute or forward calls now: it is the leader, or knows the leader.</summary>
     public bool HasLeader => _resolver.Current is { IsLeading: true } or { Leader: not null };
 
@@ -102,8 +105,8 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     /// <summary>
     /// Adds forwarding to the services that only the leader can execute: Control, Logs, Dispatcher, CA, NodeCA, RaftMembership,
     /// ResourceAllocator, LogBroker, Departure, Backup, Clients, Exec, Gateways, Images, Jobs, Leases, Networks, NodeRequests, Rebalancing, Revisions and
-    /// Usage. Other services do not change, because each manager executes them itself, for example Health, Raft, Watch and Peer. Use the
-    /// result for the remote API and for the control socket.
+    /// Usage. Dispatcher and Departure are forwarded only to a leader of an earlier version. Other services do not change, because each
+    /// manager executes them itself, for example Health, Raft, Watch and Peer. Use the result for the remote API and for the control socket.
     /// </summary>
     /// <returns>The services, in the same order.</returns>
     public IReadOnlyList<ServerServiceDefinition> WrapAll(IEnumerable<ServerServiceDefinition> services)
@@ -167,21 +170,24 @@ internal sealed class LeaderForwarding : IAsyncDisposable
     /// <summary>Waits for a leadership change, a timeout or the end of the call.</summary>
     internal async Task WaitAsync(TaskCompletionSource change, TimeSpan time, CancellationToken cancellationToken)
     {
-        ITimer timer = Time.CreateTimer(static change => ((TaskCompletionSource)change!).TrySetResult(), change, time, Timeout.InfiniteTimeSpan);
-        CancellationTokenRegistration registration = cancellationToken.Register(static change => ((TaskCompletionSource)change!).TrySetResult(), change);
-        try
-        {
-            await change.Task;
-        }
-        finally
-        {
-            registration.Unregister();
-            timer.Dispose();
-            RemoveWaiter(change);
-        }
-
+        await PauseAsync(time, cancellationToken, change);
+        RemoveWaiter(change);
         cancellationToken.ThrowIfCancellationRequested();
     }
+
+    /// <summary>Waits for a time, until a token is cancelled, or until a task is completed. Does not throw.</summary>
+    internal async Task PauseAsync(TimeSpan time, CancellationToken end, TaskCompletionSource? change = null)
+    {
+        change ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using ITimer timer = Time.CreateTimer(static change => ((TaskCompletionSource)change!).TrySetResult(), change, time, Timeout.InfiniteTimeSpan);
+        CancellationTokenRegistration registration = end.Register(static change => ((TaskCompletionSource)change!).TrySetResult(), change);
+        await change.Task;
+        registration.Unregister();
+    }
+
+    /// <summary>Checks whether this manager serves the session of a caller. If another manager has forwarded the call, only the leader does.</summary>
+    internal bool ServesSessionOf(ServerCallContext context) => !Volatile.Read(ref _disposed)
+        && Volatile.Read(ref _route) is not { ServesAllNodes: true } && !ForwardedIdentity.IsForwarded(context.RequestHeaders);
 
     /// <summary>Describes why there is no leader, and what to do.</summary>
     internal string DescribeNoLeader() => GetMissingManagers() is { Length: > 0 } missing
@@ -229,6 +235,8 @@ internal sealed class LeaderForwarding : IAsyncDisposable
                 CompleteWaiters();
             }
         }
+
+        Changed?.Invoke(this, EventArgs.Empty);
     });
 
     private void CompleteWaiters()
@@ -328,6 +336,9 @@ internal sealed class LeaderRoute : IAsyncDisposable
 
     public bool IsLocal => _connection is null;
 
+    /// <summary>True if the leader has an earlier version, so that the sessions of nodes must be forwarded to it.</summary>
+    public bool ServesAllNodes { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     public CallInvoker Invoker => _connection!.Invoker;
 
     /// <summary>Cancelled when there is a new leader. Streams must then be opened again.</summary>
@@ -353,36 +364,6 @@ internal sealed class LeaderRoute : IAsyncDisposable
         _streams.Dispose();
         _calls.Dispose();
     }
-}
-
-/// <summary>
-/// Adds a <see cref="ForwardedCall"/> to the methods of a service. It works with any messages, because each method has its own marshallers.
-/// </summary>
-internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool> isForwarded) : ServiceBinderBase
-{
-    private readonly ServerServiceDefinition.Builder _builder = ServerServiceDefinition.CreateBuilder();
-
-    public ServerServiceDefinition Build() => _builder.Build();
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (request, context) => new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
-            : handler!);
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (requests, context) => new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
-            : handler!);
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (request, responses, context) => new ForwardedCall(owner, context).ServerStreamingAsync(method, request, responses, handler!)
-            : handler!);
-
-    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
-        _builder.AddMethod(method, isForwarded(method.ServiceName)
-            ? (requests, responses, context) => new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
-            : handler!);
 }
 
 /// <summary>

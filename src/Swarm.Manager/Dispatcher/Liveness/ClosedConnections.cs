@@ -7,7 +7,7 @@ namespace Swarm.Manager;
 /// clock or I/O. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// Connections also close for other reasons. In case of doubt, this class decides nothing, and <see cref="NodeLiveness"/> decides later.
+/// Connections also close for other reasons. In case of doubt, this class decides nothing, and missing heartbeats decide later.
 /// <list type="bullet">
 /// <item>The second starts again when another node loses its connection or returns. After a reset of many connections, some nodes are slow.</item>
 /// <item>It also starts again if a timer is late. This manager was paused or overloaded, so new connections may be waiting.</item>
@@ -46,13 +46,6 @@ internal sealed class ClosedConnections
         }
     }
 
-    /// <summary>Forgets all nodes.</summary>
-    public void Clear()
-    {
-        _missing.Clear();
-        NextTimer = null;
-    }
-
     /// <summary>Processes the timer if it is due.</summary>
     /// <param name="connectedNodes">The number of nodes with an open session stream.</param>
     /// <param name="now">The current time.</param>
@@ -72,7 +65,8 @@ internal sealed class ClosedConnections
 
         int otherMissingNodes = _missing.Count - 1;
         string[] ended = connectedNodes > otherMissingNodes ? [.. _missing.Where(static n => n.Value).Select(static n => n.Key)] : [];
-        Clear();
+        _missing.Clear();
+        NextTimer = null;
         return ended;
     }
 

@@ -7,18 +7,15 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// Decides which nodes are alive: the nodes that send a heartbeat within several heartbeat periods. If a node stays DOWN for a long time,
-/// its tasks become ORPHANED. Deterministic state machine without clock or I/O. Not thread-safe.
+/// Waits on the leader for the nodes that no manager serves. If a node stays DOWN for a long time, its tasks become ORPHANED. It belongs to
+/// one leadership term. Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 /// <param name="options">Settings. They must be valid.</param>
 /// <param name="managerNodeId">The node id of this manager. Written task statuses contain it.</param>
-/// <param name="random">Varies the heartbeat periods.</param>
+/// <param name="heartbeats">Knows the heartbeat period.</param>
 /// <param name="outputs">Receives the writes.</param>
-internal sealed class NodeLiveness(DispatcherOptions options, string managerNodeId, SeededRandom random, DispatcherOutputs outputs)
+internal sealed class NodeLiveness(DispatcherOptions options, string managerNodeId, Heartbeats heartbeats, DispatcherOutputs outputs)
 {
-    // A stored period can be thousands of years. Its multiples would then overflow.
-    private static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(1);
-
     // The tasks of a DOWN node are checked again, because a write can fail and a task can be assigned late.
     private static readonly TimeSpan OrphanCheckInterval = TimeSpan.FromMinutes(1);
 
@@ -26,28 +23,20 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     private const int LastNodesGrace = 2;
 
     // Both queues have the node id as key.
-    private readonly TimerQueue<string> _heartbeats = new();
+    private readonly TimerQueue<string> _absent = new();
     private readonly TimerQueue<string> _orphans = new();
 
-    // The nodes that have not connected yet since this manager became the leader.
+    // The nodes that no manager has reported since this manager became the leader.
     private readonly SortedSet<string> _expected = new(StringComparer.Ordinal);
     private int _watched;
     private DateTimeOffset _leadingSince;
-    private TimeSpan _period = SwarmDefaults.HeartbeatPeriod;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_heartbeats.Next, _orphans.Next);
-
-    /// <summary>Sets the heartbeat period from the settings of the cluster.</summary>
-    public void SetPeriod(Cluster? cluster)
-    {
-        TimeSpan period = (cluster?.Spec?.Dispatcher?.HeartbeatPeriod).OrDefault(SwarmDefaults.HeartbeatPeriod);
-        _period = period <= TimeSpan.Zero ? SwarmDefaults.HeartbeatPeriod : period < MaxPeriod ? period : MaxPeriod;
-    }
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_absent.Next, _orphans.Next);
 
     /// <summary>
-    /// Starts to watch a node after a change of leader. The node gets extra time to connect to this manager, because all nodes do this at
-    /// the same time. The extra time ends when nearly all nodes have connected.
+    /// Starts to watch a node after a change of leader. The node gets extra time, because all nodes of the former leader can connect at
+    /// the same time. The extra time ends when managers serve nearly all nodes.
     /// </summary>
     public void Watch(Node node, DateTimeOffset now)
     {
@@ -57,55 +46,43 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
         }
         else if (node.Status?.Message == NodeShutdown.RestartMessage)
         {
-            SetRestartTimer(node.Id, options.NewLeaderGraceMultiplier, now);
+            _absent.Set(node.Id, now + heartbeats.GetRestartTime(options.NewLeaderGraceMultiplier));
         }
         else
         {
-            _heartbeats.Set(node.Id, now + (_period * options.NewLeaderGraceMultiplier));
+            _absent.Set(node.Id, now + (heartbeats.Period * options.NewLeaderGraceMultiplier));
             _expected.Add(node.Id);
             (_watched, _leadingSince) = (_watched + 1, now);
         }
     }
 
-    /// <summary>A node opened its session stream. From now on, it must send heartbeats.</summary>
+    /// <summary>A manager serves a node. From now on, that manager waits for the heartbeats.</summary>
     public void OnConnected(string nodeId, DateTimeOffset now)
     {
-        _heartbeats.Set(nodeId, now + (_period * options.HeartbeatGraceMultiplier));
+        _absent.Cancel(nodeId);
         if (!_expected.Remove(nodeId) || _expected.Count > 1 + (_watched / 100))
         {
             return;
         }
 
-        // After a network failure, all nodes connect within some seconds. So give the last nodes more time than this node.
-        DateTimeOffset due = _leadingSince + (_period * options.HeartbeatGraceMultiplier);
-        DateTimeOffset min = now + (_period * LastNodesGrace);
         foreach (string missing in _expected)
         {
-            _heartbeats.SetEarlier(missing, due > min ? due : min);
+            _absent.SetEarlier(missing, GetDeadline(_leadingSince, now));
         }
 
         _expected.Clear();
     }
 
-    /// <summary>A node announced that it restarts. It has more time than usual to connect again.</summary>
-    public void OnRestart(string nodeId, DateTimeOffset now) => SetRestartTimer(nodeId, options.HeartbeatGraceMultiplier, now);
-
-    /// <summary>Processes a heartbeat.</summary>
+    /// <summary>Starts to watch a node whose manager no longer reports.</summary>
     /// <param name="nodeId">The node.</param>
-    /// <param name="isConnected">True if the session stream of the node is open. Otherwise, the heartbeat does not count.</param>
+    /// <param name="isRestarting">True if the node has announced a restart.</param>
+    /// <param name="alive">The latest time at which its manager can have received a heartbeat.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>The time until the next heartbeat. It varies, so that nodes do not send heartbeats at the same time.</returns>
-    public TimeSpan OnHeartbeat(string nodeId, bool isConnected, DateTimeOffset now)
-    {
-        TimeSpan jitter = _period * options.HeartbeatJitter;
-        TimeSpan period = random.NextTimeSpan(_period - jitter, _period + jitter);
-        if (isConnected)
-        {
-            _heartbeats.Set(nodeId, now + (period * options.HeartbeatGraceMultiplier));
-        }
+    public void OnManagerLost(string nodeId, bool isRestarting, DateTimeOffset alive, DateTimeOffset now) =>
+        _absent.Set(nodeId, isRestarting ? now + heartbeats.GetRestartTime(options.HeartbeatGraceMultiplier) : GetDeadline(alive, now));
 
-        return period;
-    }
+    /// <summary>Checks whether no manager serves a node, and the node still has time to connect.</summary>
+    public bool IsAwaited(string nodeId) => _absent.IsSet(nodeId);
 
     /// <summary>Processes a new version of a node.</summary>
     public void OnNodeChanged(Node node, DateTimeOffset now)
@@ -123,26 +100,17 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     /// <summary>Stops watching a node that was removed.</summary>
     public void Remove(string nodeId)
     {
-        _heartbeats.Cancel(nodeId);
+        _absent.Cancel(nodeId);
         _orphans.Cancel(nodeId);
         _expected.Remove(nodeId);
     }
 
-    /// <summary>Stops watching all nodes.</summary>
-    public void Clear()
-    {
-        _heartbeats.Clear();
-        _orphans.Clear();
-        _expected.Clear();
-        _watched = 0;
-    }
-
     /// <summary>Processes all timers that are due.</summary>
-    /// <returns>The nodes that missed their heartbeats. They are no longer watched until they connect again.</returns>
+    /// <returns>The nodes that have not connected in time. They are no longer watched.</returns>
     public IReadOnlyList<string> OnTimer(IStoreReader view, DateTimeOffset now)
     {
         var missing = new List<string>();
-        while (_heartbeats.TryTakeDue(now, out string nodeId))
+        while (_absent.TryTakeDue(now, out string nodeId))
         {
             missing.Add(nodeId);
             _expected.Remove(nodeId);
@@ -158,10 +126,12 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
 
     private static bool IsDown(Node node) => node.Status?.State == NodeStatus.Types.State.Down;
 
-    private void SetRestartTimer(string nodeId, int minPeriods, DateTimeOffset now)
+    // After a network failure, all nodes connect within some seconds. So the last nodes get more time from now on.
+    private DateTimeOffset GetDeadline(DateTimeOffset alive, DateTimeOffset now)
     {
-        TimeSpan min = _period * minPeriods;
-        _heartbeats.Set(nodeId, now + (min > options.RestartTimeout ? min : options.RestartTimeout));
+        DateTimeOffset due = alive + (heartbeats.Period * options.HeartbeatGraceMultiplier);
+        DateTimeOffset min = now + (heartbeats.Period * LastNodesGrace);
+        return due > min ? due : min;
     }
 
     // Use the time of the last write to the node as the start of the downtime. It is the same for every leader, so a change of leader does

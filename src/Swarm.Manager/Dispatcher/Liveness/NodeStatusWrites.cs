@@ -40,15 +40,6 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     /// <summary>Removes the waiting status of a node that was removed.</summary>
     public void Remove(string nodeId) => _waiting.Remove(nodeId);
 
-    /// <summary>Removes everything. The result of the write in flight is then ignored.</summary>
-    public void Clear()
-    {
-        _waiting.Clear();
-        _inFlight = [];
-        _write = 0;
-        NextTimer = null;
-    }
-
     /// <summary>Writes the waiting statuses, unless a write is in flight or the delay after an error is not over.</summary>
     public void PostNext(IStoreReader view)
     {
@@ -83,12 +74,11 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     /// <param name="error">The error. Null after success.</param>
     /// <param name="view">The latest state.</param>
     /// <param name="now">The current time.</param>
-    /// <returns>The statuses that are not written again: they are stored, or their node was removed.</returns>
-    public IReadOnlyList<NodeWrite> OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now)
+    public void OnPosted(long write, SwarmException? error, IStoreReader view, DateTimeOffset now)
     {
         if (write != _write)
         {
-            return [];
+            return;
         }
 
         List<NodeWrite> ended = _inFlight;
@@ -97,11 +87,14 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
         if (error is null)
         {
             PostNext(view);
-            return ended;
+            return;
         }
 
         NextTimer ??= now + RetryDelay;
-        return ended.FindAll(status => !TryRetry(status, view));
+        foreach (NodeWrite status in ended.Where(s => view.Get<Node>(s.NodeId) is not null))
+        {
+            Retry(status);
+        }
     }
 
     /// <summary>Processes the timer if it is due.</summary>
@@ -117,13 +110,8 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
     // One status can be the reason why a write always fails. So a status with many errors is written alone, after all other statuses.
     private int GetExtraRetries(NodeWrite write) => Math.Max(0, write.Retries - options.NodeWriteRetries);
 
-    private bool TryRetry(NodeWrite failed, IStoreReader view)
+    private void Retry(NodeWrite failed)
     {
-        if (view.Get<Node>(failed.NodeId) is null)
-        {
-            return false;
-        }
-
         // Keep a newer status of the same node, and add only the values that it does not set.
         NodeWrite newest = _waiting.GetValueOrDefault(failed.NodeId, failed);
         _waiting[failed.NodeId] = newest with
@@ -132,6 +120,5 @@ internal sealed class NodeStatusWrites(DispatcherOptions options, DispatcherOutp
             Description = newest.Description ?? failed.Description,
             Retries = failed.Retries + 1,
         };
-        return true;
     }
 }

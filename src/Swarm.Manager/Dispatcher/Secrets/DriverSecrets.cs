@@ -10,7 +10,7 @@ namespace Swarm.Manager;
 
 /// <summary>
 /// The data of secrets that come from drivers. Each task gets its own data, under an id that contains the ids of the secret and the task.
-/// SwarmKit's agents search for this id first. The data exists only in the memory of the leader, and only while the task needs it.
+/// SwarmKit's agents search for this id first. The data exists only in the memory of the node's manager, while the task needs it.
 /// Deterministic state machine without clock or I/O. Not thread-safe.
 /// </summary>
 /// <param name="options">Settings. They must be valid.</param>
@@ -36,7 +36,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     /// <param name="task">The task.</param>
     /// <param name="dependencies">The secrets and configs in the spec of the task.</param>
     /// <param name="view">The latest state.</param>
-    /// <param name="mayRun">Whether the node may have received the task from the last leader. Then an error of the driver does not reject
+    /// <param name="mayRun">Whether the node may have received the task from its last manager. Then an error of the driver does not reject
     /// the task before <see cref="OnReported"/>.</param>
     /// <returns>The same list if no secret has a driver.</returns>
     public IReadOnlyList<DependencyKey> Resolve(ClusterTask task, IReadOnlyList<DependencyKey> dependencies, IStoreReader view, bool mayRun)
@@ -182,7 +182,7 @@ internal sealed class DriverSecrets(DispatcherOptions options, string managerNod
     }
 
     // A task that its node has not started is rejected. So its service shows the reason, and the restart policy decides what happens next.
-    // A task that the node already runs can continue without the data: its node received it from the last leader.
+    // A task that the node already runs can continue without the data: its node received it from its last manager.
     private void Fail(string key, ClusterTask task, string reason, DateTimeOffset now)
     {
         if (!_entries[key].MayRun && DispatcherCommand.RejectTask.CanBeRejected(task))

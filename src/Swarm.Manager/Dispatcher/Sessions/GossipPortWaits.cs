@@ -66,16 +66,7 @@ internal sealed class GossipPortWaits(TimeSpan delay)
 
     /// <summary>Processes all timers that are due.</summary>
     /// <returns>The nodes that can have the keys now.</returns>
-    public IReadOnlyList<string> OnTimer(DateTimeOffset now)
-    {
-        List<string>? ended = null;
-        while (_timers.TryTakeDue(now, out string nodeId))
-        {
-            (ended ??= []).Add(nodeId);
-        }
-
-        return ended ?? (IReadOnlyList<string>)[];
-    }
+    public IReadOnlyList<string> OnTimer(DateTimeOffset now) => _timers.TakeDue(now);
 
     public void Remove(string nodeId)
     {

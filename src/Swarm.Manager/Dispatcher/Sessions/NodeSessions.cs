@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Manager;
 
 /// <summary>
-/// The sessions of all nodes. On the stream of its session, a node receives its own record, the managers, the root certificate and the
+/// The sessions of this manager. On the stream of its session, a node receives its own record, the managers, the root certificate and the
 /// network keys. If one of them changes, the node receives a new message. A slow node receives only the latest content. Deterministic state
 /// machine without clock or I/O. Not thread-safe.
 /// </summary>
@@ -28,6 +28,9 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     /// <summary>The number of nodes with an open session stream.</summary>
     public int ConnectedNodes => _byStream.Count;
 
+    /// <summary>The sessions with an open stream, in the order of their nodes.</summary>
+    public IEnumerable<NodeSession> Connected => _byNode.Values.Where(static s => s.IsConnected);
+
     /// <summary>Sets the managers that nodes can connect to. Call <see cref="RefreshAll"/> to send them.</summary>
     public void SetManagers(IReadOnlyList<WeightedPeer> managers) => _managers = managers;
 
@@ -41,33 +44,25 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
             || !Equals(before?.RootCa?.CaCert, cluster?.RootCa?.CaCert);
     }
 
-    /// <summary>Lets a node continue its session after a change of leader. A node that is DOWN must register a new session.</summary>
-    public void Expect(Node node)
-    {
-        if (node.Status?.State != NodeStatus.Types.State.Down)
-        {
-            NodeSession session = GetOrAdd(node.Id);
-            session.CanResume = true;
-            session.IsLeaving = node.IsLeaving();
-        }
-    }
-
     /// <summary>
     /// Connects a stream to the session of a node. If the node does not have the requested session, it gets a new session, which replaces
     /// the previous session. Call <see cref="Refresh(string, IStoreReader)"/> to send the first message.
     /// </summary>
     /// <param name="stream">The number of the stream.</param>
-    /// <param name="nodeId">The node.</param>
+    /// <param name="node">The stored node.</param>
     /// <param name="sessionId">The session to continue. Empty for a new session.</param>
     /// <param name="now">The current time.</param>
     /// <param name="isNew">True if the session is new.</param>
     /// <exception cref="SwarmException">The node registered too many sessions in a short time. Nothing changes.</exception>
-    public NodeSession Open(long stream, string nodeId, string sessionId, DateTimeOffset now, out bool isNew)
+    public NodeSession Open(long stream, Node node, string sessionId, DateTimeOffset now, out bool isNew)
     {
-        NodeSession session = GetOrAdd(nodeId);
-        if (session.CanResume && SwarmId.IsValid(sessionId))
+        // A node can have its session from an earlier leadership term, or from another manager. A node that is DOWN must register again.
+        bool isUnknown = !_byNode.ContainsKey(node.Id);
+        NodeSession session = GetOrAdd(node.Id);
+        if ((isUnknown || (_managers.Count > 1 && !session.IsConnected && session.Id != sessionId))
+            && SwarmId.IsValid(sessionId) && node.Status?.State != NodeStatus.Types.State.Down)
         {
-            session.Id = sessionId;
+            (session.Id, session.IsLeaving) = (sessionId, node.IsLeaving());
         }
 
         isNew = sessionId.Length == 0 || sessionId != session.Id;
@@ -77,17 +72,13 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
 
         CloseStream(session, ReactorErrors.MustDisconnect());
-        session.CanResume = false;
-        session.IsRestarting = false;
+        (session.IsRestarting, session.IsReported, session.MayHaveEnded) = (false, false, false);
         session.Stream = stream;
         session.Sending = SessionSending.Idle;
         session.ExpectHeartbeat(TimeSpan.Zero, now);
         _byStream.Add(stream, session);
         return session;
     }
-
-    /// <summary>Checks whether a node has not connected since the change of leader, and still has time for that.</summary>
-    public bool IsExpected(string nodeId) => _byNode.GetValueOrDefault(nodeId) is { CanResume: true };
 
     /// <summary>Returns the session of a node.</summary>
     /// <exception cref="SwarmException">The node has no session, or the session id is wrong.</exception>
@@ -119,8 +110,20 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
     {
         NodeSession session = GetOrAdd(nodeId);
         CloseStream(session, ReactorErrors.MustDisconnect());
-        session.CanResume = false;
-        session.Id = "";
+        (session.Id, session.Description) = ("", null);
+        return session;
+    }
+
+    /// <summary>Closes the stream of a node that has connected to another manager. The session stays valid.</summary>
+    /// <returns>The session. Null if it had no stream.</returns>
+    public NodeSession? Disconnect(string nodeId)
+    {
+        if (_byNode.GetValueOrDefault(nodeId) is not { IsConnected: true } session)
+        {
+            return null;
+        }
+
+        CloseStream(session, ReactorErrors.MustDisconnect());
         return session;
     }
 
@@ -144,15 +147,14 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         }
 
         _byNode.Clear();
-        _cluster = null;
     }
 
-    /// <summary>Responds to the announcements of a node. A null error means success.</summary>
-    public void CompleteAnnouncements(string nodeId, SwarmException? error)
+    /// <summary>Responds to the announcements of a node if its stored status contains them.</summary>
+    public void CompleteAnnouncements(Node stored)
     {
-        if (_byNode.TryGetValue(nodeId, out NodeSession? session))
+        if (_byNode.GetValueOrDefault(stored.Id) is { Announcements.Count: > 0 } session && stored.Status?.Message == session.Announcement)
         {
-            CompleteAnnouncements(session, error);
+            CompleteAnnouncements(session, null);
         }
     }
 
@@ -277,81 +279,4 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
 
         outputs.Send(session.Stream, message);
     }
-}
-
-/// <summary>The session of one node. A node keeps this object during a leadership term, also while it has no session.</summary>
-internal sealed class NodeSession(string nodeId)
-{
-    // Less than the time for which a node waits for a response.
-    private static readonly TimeSpan MaxHeartbeatDelay = TimeSpan.FromSeconds(2);
-
-    private DateTimeOffset? _heartbeatDue;
-    private bool _wasLate;
-
-    public string NodeId => nodeId;
-
-    /// <summary>The id of the session. Empty if the node has none.</summary>
-    public string Id { get; set; } = "";
-
-    /// <summary>
-    /// True if the node may still have a session of the previous leader. The node can then continue this session, although this manager
-    /// does not know its id.
-    /// </summary>
-    public bool CanResume { get; set; }
-
-    /// <summary>True if the node announced its shutdown in this session.</summary>
-    public bool IsLeaving { get; set; }
-
-    /// <summary>True from the announcement that the node restarts until it connects again.</summary>
-    public bool IsRestarting { get; set; }
-
-    /// <summary>The data that the node must not get yet. See <see cref="GossipPortWaits"/>.</summary>
-    public PortWait PortWait { get; set; }
-
-    /// <summary>Announcements of a shutdown or restart that wait until the new status is written.</summary>
-    public List<long> Announcements { get; } = [];
-
-    /// <summary>The times of the latest registrations, oldest first. Limited by <see cref="DispatcherOptions.MaxRegistrations"/>.</summary>
-    public Queue<DateTimeOffset> Registrations { get; } = [];
-
-    /// <summary>The number of the open stream. 0 if there is none.</summary>
-    public long Stream { get; set; }
-
-    /// <summary>True if the stream of the session is open.</summary>
-    public bool IsConnected => Stream != 0;
-
-    public SessionSending Sending { get; set; }
-
-    /// <summary>Sets the time until the next heartbeat, after a heartbeat or a new stream.</summary>
-    public void ExpectHeartbeat(TimeSpan period, DateTimeOffset now) =>
-        (_wasLate, _heartbeatDue) = (now - _heartbeatDue > MaxHeartbeatDelay, now + period);
-
-    /// <summary>Checks whether the last heartbeat was late, or the next heartbeat is late.</summary>
-    public bool HasLateHeartbeat(DateTimeOffset now) => _wasLate || now - _heartbeatDue > MaxHeartbeatDelay;
-}
-
-/// <summary>The message that is being written to the stream of a session.</summary>
-internal enum SessionSending
-{
-    /// <summary>There is no such message.</summary>
-    Idle,
-
-    /// <summary>The message has the latest content.</summary>
-    Latest,
-
-    /// <summary>The content has changed since then. So another message follows.</summary>
-    Outdated,
-}
-
-/// <summary>The data that a node gets only after the managers have opened or closed the gossip port.</summary>
-internal enum PortWait
-{
-    /// <summary>The node does not wait.</summary>
-    None,
-
-    /// <summary>The network keys.</summary>
-    Keys,
-
-    /// <summary>Also the tasks. A Docker Engine never informs the others about containers that it started before it had the keys.</summary>
-    KeysAndTasks,
 }

@@ -1,0 +1,62 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// Adds a <see cref="ForwardedCall"/> to the methods of a service. It works with any messages, because each method has its own marshallers.
+/// This manager serves the sessions of nodes itself, unless the leader has an earlier version.
+/// </summary>
+internal sealed class ForwardingBinder(LeaderForwarding owner, Func<string, bool> isForwarded) : ServiceBinderBase
+{
+    private readonly ServerServiceDefinition.Builder _builder = ServerServiceDefinition.CreateBuilder();
+
+    public ServerServiceDefinition Build() => _builder.Build();
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, UnaryServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (request, context) => IsOfSession(method) && owner.ServesSessionOf(context)
+                ? handler!(request, context)
+                : new ForwardedCall(owner, context).UnaryAsync(method, request, handler!)
+            : handler!);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ClientStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (requests, context) => new ForwardedCall(owner, context).ClientStreamingAsync(method, requests, handler!)
+            : handler!);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? Forward(method, handler!)
+            : handler!);
+
+    public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method, DuplexStreamingServerMethod<TRequest, TResponse>? handler) =>
+        _builder.AddMethod(method, isForwarded(method.ServiceName)
+            ? (requests, responses, context) => new ForwardedCall(owner, context).DuplexStreamingAsync(method, requests, responses, handler!)
+            : handler!);
+
+    private static bool IsOfSession(IMethod method) =>
+        method.ServiceName == Dispatcher.Descriptor.FullName || method.ServiceName == Api.Ext.Departure.Descriptor.FullName;
+
+    private ServerStreamingServerMethod<TRequest, TResponse> Forward<TRequest, TResponse>(
+        Method<TRequest, TResponse> method, ServerStreamingServerMethod<TRequest, TResponse> handler)
+        where TRequest : class
+        where TResponse : class
+    {
+        Task ForwardOnceAsync(TRequest request, IServerStreamWriter<TResponse> responses, ServerCallContext context) =>
+            new ForwardedCall(owner, context).ServerStreamingAsync(method, request, responses, handler);
+
+        return method switch
+        {
+            Method<SessionRequest, SessionMessage> => (request, responses, context) =>
+                new ForwardedCall(owner, context).SessionAsync(method, request, responses, handler),
+            Method<ListenSubscriptionsRequest, SubscriptionMessage> => (request, responses, context) =>
+                new SubscriptionRelay(owner, (IServerStreamWriter<SubscriptionMessage>)responses, context)
+                    .RunAsync(relay => ForwardOnceAsync(request, (IServerStreamWriter<TResponse>)relay, context)),
+            _ when IsOfSession(method) => (request, responses, context) =>
+                owner.ServesSessionOf(context) ? handler(request, responses, context) : ForwardOnceAsync(request, responses, context),
+            _ => ForwardOnceAsync,
+        };
+    }
+}

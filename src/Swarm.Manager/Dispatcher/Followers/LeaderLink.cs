@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Threading.Channels;
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Core;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The I/O adapter of <see cref="LeaderReports"/>. It keeps a stream open to each new leader, and sends the writes of this manager's nodes
+/// there. Runs only in the mailbox of the dispatcher.
+/// </summary>
+internal sealed class LeaderLink(LeaderForwarding leaders, StoreWriter writer, Reactor reactor, DispatcherCore core)
+{
+    private (ChannelWriter<ServedNodeChanges> Reports, CancellationTokenSource End)? _link;
+    private bool _isRunning;
+
+    /// <summary>Reports to the leader as long as it is another manager. Call it after each change of the leader.</summary>
+    public async void Run()
+    {
+        if (_isRunning)
+        {
+            return;
+        }
+
+        _isRunning = true;
+        while (!reactor.IsStopped && leaders.GetRoute(out _, null) is { IsLocal: false, ServesAllNodes: false } route)
+        {
+            await ReportAsync(route);
+            await leaders.PauseAsync(leaders.Options.RetryDelay, route.StreamsEnd);
+        }
+
+        _isRunning = false;
+    }
+
+    public void Send(ServedNodeChanges report) => _link?.Reports.TryWrite(report);
+
+    public void Close() => _link?.End.Cancel();
+
+    /// <summary>Lets the leader execute a write. Repeats it after a change of leader, so that the node does not notice the change.</summary>
+    /// <exception cref="SwarmException">The write failed, or there was no leader for some seconds.</exception>
+    public async Task WriteAsync(DispatcherCommand.ForNodes command, CancellationToken cancellationToken)
+    {
+        long start = leaders.Time.GetTimestamp();
+        while (true)
+        {
+            LeaderRoute? route = leaders.GetRoute(out _, null);
+            try
+            {
+                await (route is { IsLocal: false } ? SendAsync(route, command) : writer.SubmitAsync(command.Name, command.Apply, cancellationToken));
+                return;
+            }
+            catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
+                && leaders.Time.GetElapsedTime(start) < LeaderForwardingOptions.LeaderWait)
+            {
+                await leaders.PauseAsync(leaders.Options.RetryDelay, cancellationToken);
+                cancellationToken.ThrowIfCancellationRequested();
+            }
+        }
+    }
+
+    private async Task SendAsync(LeaderRoute route, DispatcherCommand.ForNodes command)
+    {
+        DateTime deadline = (leaders.Time.GetUtcNow() + LeaderForwardingOptions.LeaderWait).UtcDateTime;
+        try
+        {
+            await new ServedNodes.ServedNodesClient(route.Invoker).WriteAsync(command.ToRequest(), null, deadline, route.StreamsEnd);
+        }
+        catch (RpcException e) when (e.StatusCode is StatusCode.InvalidArgument or StatusCode.ResourceExhausted)
+        {
+            throw RpcErrors.ToSwarmException(e);
+        }
+        catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
+        {
+            throw new SwarmException(SwarmErrorCode.OutcomeUnknown, "the leader did not confirm the report. Report again in a moment", e);
+        }
+    }
+
+    private async Task ReportAsync(LeaderRoute route)
+    {
+        var reports = Channel.CreateUnbounded<ServedNodeChanges>();
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(route.StreamsEnd, reactor.Stopping);
+        _link = (reports.Writer, end);
+        try
+        {
+            using AsyncDuplexStreamingCall<ServedNodeChanges, ServedNodeChangesResponse> call =
+                new ServedNodes.ServedNodesClient(route.Invoker).Report(cancellationToken: end.Token);
+            reactor.Step(core.OnLinkOpened);
+            _ = SendReportsAsync(reports.Reader, call.RequestStream);
+            while (await call.ResponseStream.MoveNext(end.Token))
+            {
+                reactor.Step(now => core.OnLinkResponse(call.ResponseStream.Current, writer.Committed.Index, now));
+            }
+        }
+        catch (RpcException e) when (e.StatusCode == StatusCode.Unimplemented)
+        {
+            route.ServesAllNodes = true;
+            reactor.Step(_ => core.OnLinkRejected());
+        }
+        catch (Exception e) when (e is RpcException or SwarmException or OperationCanceledException or ObjectDisposedException)
+        {
+            // The core closes the sessions if no later link succeeds in time.
+        }
+
+        _link = null;
+        reports.Writer.Complete();
+        reactor.Step(_ => core.OnLinkClosed());
+    }
+
+    private static async Task SendReportsAsync(ChannelReader<ServedNodeChanges> reports, IClientStreamWriter<ServedNodeChanges> stream)
+    {
+        try
+        {
+            while (await reports.WaitToReadAsync() && reports.TryRead(out ServedNodeChanges? report))
+            {
+                await stream.WriteAsync(report);
+            }
+        }
+        catch (Exception e) when (e is RpcException or OperationCanceledException or InvalidOperationException or IOException)
+        {
+            // The call has ended. The next read returns the reason.
+        }
+    }
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Api.Ext;
+using Swarm.Rpc;
+using Swarm.Store;
+
+namespace Swarm.Manager;
+
+/// <summary>The gRPC service with which the leader receives what followers know about their nodes. Thread-safe.</summary>
+internal sealed class ServedNodesService(StoreWriter writer, Reactor reactor, DispatcherCore core, string managerNodeId) : ServedNodes.ServedNodesBase
+{
+    public override Task Report(
+        IAsyncStreamReader<ServedNodeChanges> requestStream, IServerStreamWriter<ServedNodeChangesResponse> responseStream, ServerCallContext context)
+    {
+        string managerId = context.GetCaller().NodeId;
+        return reactor.ServeAsync(
+            responseStream,
+            (stream, now) =>
+            {
+                core.OpenLink(stream, managerId, now);
+                _ = reactor.ReadAsync(stream, requestStream, (r, time) => core.OnReport(stream, r, writer.Committed.Index, time), context.CancellationToken);
+            },
+            context.CancellationToken);
+    }
+
+    public override async Task<ServedNodeWritesResponse> Write(ServedNodeWrites request, ServerCallContext context)
+    {
+        DispatcherCommand command = DispatcherCommand.ForNodes.FromRequest(request, managerNodeId);
+        await writer.SubmitAsync(command.Name, command.Apply, context.CancellationToken);
+        return new ServedNodeWritesResponse();
+    }
+}

@@ -1,0 +1,96 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+using static Swarm.Api.NodeStatus.Types;
+
+namespace Swarm.Hosting.Tests.Life;
+
+/// <summary>Each of three managers serves its own nodes.</summary>
+public sealed class ServedNodesTests
+{
+    private const string Opened = " is open with manager ";
+
+    [Theory]
+    [InlineData(1UL, true)]
+    [InlineData(2UL, false)]
+    public void LeaderLosesItsPower_NodesOfTheOtherManagersKeepTheirSessions(ulong seed, bool isNoticed)
+    {
+        using SimulatedManagers cluster = Start(seed);
+        SimulatedNode leader = cluster.Leader!;
+        SimulatedNode[] others = [.. cluster.Nodes.Where(n => n != leader && ManagerOf(cluster, n) != leader)];
+        int[] sessions = [.. others.Select(n => SessionsOf(cluster, n).Length)];
+        ulong[] versions = [.. others.Select(n => Stored(cluster, n).Meta.Version.Index)];
+
+        cluster.TurnOff(leader, isNoticed);
+        cluster.RunFor(TimeSpan.FromMinutes(1));
+
+        Assert.NotEmpty(others);
+        Assert.Equal(sessions, others.Select(n => SessionsOf(cluster, n).Length));
+        Assert.Equal(versions, others.Select(n => Stored(cluster, n).Meta.Version.Index));
+        Assert.All(cluster.Nodes, n => Assert.Equal(n == leader ? State.Down : State.Ready, Stored(cluster, n).Status.State));
+    }
+
+    [Fact]
+    public void FollowerIsCutOffFromTheManagers_ItsWorkersMove_AndNoneIsDown()
+    {
+        using SimulatedManagers cluster = Start(3);
+        (SimulatedNode worker, SimulatedNode follower) = FindWorkerOfAFollower(cluster);
+
+        foreach (SimulatedNode other in cluster.Nodes.Take(3).Where(n => n != follower))
+        {
+            cluster.Cut(follower, other);
+        }
+
+        Assert.InRange(cluster.RunUntil(() => ManagerOf(cluster, worker) != follower), TimeSpan.Zero, TimeSpan.FromSeconds(7));
+        cluster.RunFor(TimeSpan.FromMinutes(1));
+        Assert.Equal(1, cluster.Leader!.Node.Manager!.DispatcherStatistics.LostNodes);
+        Assert.All(cluster.Nodes, n => Assert.Equal(n == follower ? State.Down : State.Ready, Stored(cluster, n).Status.State));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void WorkerOfAFollowerLosesItsPower_IsDownAfterThreePeriods(bool withItsManager)
+    {
+        using SimulatedManagers cluster = Start(4);
+        (SimulatedNode worker, SimulatedNode follower) = FindWorkerOfAFollower(cluster);
+
+        cluster.TurnOff(worker, isNoticed: false);
+        if (withItsManager)
+        {
+            cluster.TurnOff(follower, isNoticed: false);
+        }
+
+        TimeSpan time = cluster.RunUntil(() => Stored(cluster, worker).Status.State == State.Down);
+        Assert.InRange(time, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(17));
+    }
+
+    private static SimulatedManagers Start(ulong seed)
+    {
+        var cluster = new SimulatedManagers(seed, nodes: 10, keepsLogs: true);
+        cluster.Start();
+        cluster.Promote(cluster.Nodes.Take(3));
+
+        // Until now, all nodes use the first manager.
+        foreach (SimulatedNode worker in cluster.Nodes.Skip(3))
+        {
+            cluster.Restart(worker, isNoticed: true);
+        }
+
+        cluster.Settle(TimeSpan.FromSeconds(20));
+        return cluster;
+    }
+
+    private static (SimulatedNode Worker, SimulatedNode Follower) FindWorkerOfAFollower(SimulatedManagers cluster) =>
+        cluster.Nodes.Skip(3).Select(n => (n, Manager: ManagerOf(cluster, n))).First(pair => pair.Manager != cluster.Leader);
+
+    private static Node Stored(SimulatedManagers cluster, SimulatedNode node) => cluster.Leader!.Node.Manager!.Writer.Committed.Get<Node>(node.Id)!;
+
+    private static string[] SessionsOf(SimulatedManagers cluster, SimulatedNode node) =>
+    [
+        .. cluster.History.Split('\n')
+            .Where(line => line.Contains($" {node.Name}: ", StringComparison.Ordinal) && line.Contains(Opened, StringComparison.Ordinal)),
+    ];
+
+    private static SimulatedNode ManagerOf(SimulatedManagers cluster, SimulatedNode node) =>
+        cluster.Nodes.FirstOrDefault(m => SessionsOf(cluster, node)[^1].Contains(Opened + m.Place.Address, StringComparison.Ordinal)) ?? node;
+}
