@@ -116,6 +116,12 @@ public abstract class StoreReader : IStoreReader
     public IEnumerable<Resource> ResourcesByKind(string kind) =>
         Lookup<Resource>(TableSchema.ResourceByKind, new(TableSchema.Fold(kind), ""), IndexDepth.First);
 
+    IEnumerable<Node> IStoreReader.NodesWithHostname(string hostname) =>
+        Lookup<Node>(TableSchema.NodeByHostname, new("", hostname.ToUpperInvariant(), 0, ""), IndexDepth.Second);
+
+    IEnumerable<Node> IStoreReader.NodesWithHostnameOf(string ownerId) =>
+        Lookup<Node>(TableSchema.NodeByHostname, new(ownerId, ""), IndexDepth.Second);
+
     // The state for a list. The caller can enumerate the list while writes continue, so this state must not change.
     private protected virtual StoreRoot Freeze() => Current;
 

@@ -72,4 +72,8 @@ internal sealed class TestTransaction(TestState state) : IStoreTransaction
     public IEnumerable<Service> ServicesByPublishedPort(uint port) => state.View.ServicesByPublishedPort(port);
 
     public IEnumerable<Resource> ResourcesByKind(string kind) => state.View.ResourcesByKind(kind);
+
+    IEnumerable<Node> IStoreReader.NodesWithHostname(string hostname) => ((IStoreReader)state.View).NodesWithHostname(hostname);
+
+    IEnumerable<Node> IStoreReader.NodesWithHostnameOf(string ownerId) => ((IStoreReader)state.View).NodesWithHostnameOf(ownerId);
 }

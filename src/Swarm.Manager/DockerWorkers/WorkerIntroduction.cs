@@ -24,10 +24,15 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     private readonly SeededRandom _random = new(seed);
 
     // Node → its address.
-    private readonly SortedDictionary<string, IPAddress> _workers = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, IPAddress> _workers = new(StringComparer.Ordinal);
+
+    // Each address once. The dictionary has its position in the list, and its number of workers.
+    private readonly List<IPAddress> _addresses = [];
+    private readonly Dictionary<IPAddress, (int Position, int Workers)> _uses = [];
     private readonly Dictionary<IPAddress, int> _connections = [];
     private HashSet<IPAddress> _own = [];
     private int _total;
+    private int _loopbackWorkers;
 
     /// <summary>Gets whether the cluster has workers to introduce.</summary>
     public bool HasWorkers => _workers.Count > 0;
@@ -36,7 +41,7 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     /// Gets whether the manager must listen. False if there are no workers to introduce, or if a worker on the same machine needs the port.
     /// That worker then introduces the others itself.
     /// </summary>
-    public bool MustListen => HasWorkers && !_workers.Values.Any(IsOwn);
+    public bool MustListen => HasWorkers && _loopbackWorkers == 0 && !_own.Any(_uses.ContainsKey);
 
     /// <summary>Sets the addresses of the manager's machine.</summary>
     /// <param name="addresses">All addresses. Loopback addresses are always included.</param>
@@ -47,6 +52,9 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     {
         ArgumentNullException.ThrowIfNull(nodes);
         _workers.Clear();
+        _addresses.Clear();
+        _uses.Clear();
+        _loopbackWorkers = 0;
         foreach (Node node in nodes)
         {
             Update(node);
@@ -62,7 +70,7 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
         }
         else if (change.Old is Node removed)
         {
-            _workers.Remove(removed.Id);
+            Remove(removed.Id);
         }
     }
 
@@ -74,7 +82,7 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
     {
         ArgumentNullException.ThrowIfNull(caller);
         candidates = [];
-        if (!_workers.ContainsValue(caller))
+        if (!_uses.ContainsKey(caller))
         {
             return IntroductionResult.Unknown;
         }
@@ -112,29 +120,54 @@ internal sealed class WorkerIntroduction(WorkerIntroductionOptions options, ulon
         }
     }
 
-    private bool IsOwn(IPAddress address) => IPAddress.IsLoopback(address) || _own.Contains(address);
-
     private void Update(Node node)
     {
-        if (DockerWorkers.GetGossipAddress(node) is { } address)
+        Remove(node.Id);
+        if (DockerWorkers.GetGossipAddress(node) is not { } address)
         {
-            _workers[node.Id] = address;
+            return;
         }
-        else
+
+        _workers.Add(node.Id, address);
+        _loopbackWorkers += IPAddress.IsLoopback(address) ? 1 : 0;
+        (int position, int workers) = _uses.GetValueOrDefault(address, (_addresses.Count, 0));
+        _uses[address] = (position, workers + 1);
+        if (workers == 0)
         {
-            _workers.Remove(node.Id);
+            _addresses.Add(address);
+        }
+    }
+
+    private void Remove(string nodeId)
+    {
+        if (!_workers.Remove(nodeId, out IPAddress? address))
+        {
+            return;
+        }
+
+        _loopbackWorkers -= IPAddress.IsLoopback(address) ? 1 : 0;
+        (int position, int workers) = _uses[address];
+        _uses[address] = (position, workers - 1);
+        if (workers == 1)
+        {
+            // The last address takes the free position.
+            IPAddress last = _addresses[position] = _addresses[^1];
+            _uses[last] = (position, _uses[last].Workers);
+            _addresses.RemoveAt(_addresses.Count - 1);
+            _uses.Remove(address);
         }
     }
 
     private List<IPAddress> Choose(IPAddress caller)
     {
-        List<IPAddress> others = [.. _workers.Values.Where(a => !a.Equals(caller)).Distinct()];
         var chosen = new List<IPAddress>(MaxCandidates);
-        while (others.Count > 0 && chosen.Count < MaxCandidates)
+        while (chosen.Count < Math.Min(MaxCandidates, _addresses.Count - 1))
         {
-            int next = _random.Next(others.Count);
-            chosen.Add(others[next]);
-            others.RemoveAt(next);
+            IPAddress next = _addresses[_random.Next(_addresses.Count)];
+            if (!next.Equals(caller) && !chosen.Contains(next))
+            {
+                chosen.Add(next);
+            }
         }
 
         return chosen;

@@ -239,7 +239,7 @@ internal sealed partial class LogBrokerCore
             return;
         }
 
-        var node = new LogNode();
+        var node = new LogNode(subscription);
         subscription.Nodes.Add(task.NodeId, node);
         bool isDown = _view!.Get<Node>(task.NodeId) is { Status.State: NodeStatus.Types.State.Down };
         if (_listeners.ContainsKey(task.NodeId) && !isDown)

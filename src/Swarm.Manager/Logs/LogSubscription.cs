@@ -30,9 +30,17 @@ internal enum LogNodeState
 }
 
 /// <summary>A node that has tasks of a subscription.</summary>
-internal sealed class LogNode
+internal sealed class LogNode(LogSubscription subscription)
 {
-    public LogNodeState State { get; set; }
+    public LogNodeState State
+    {
+        get;
+        set
+        {
+            subscription.DoneNodes += (value == LogNodeState.Done ? 1 : 0) - (field == LogNodeState.Done ? 1 : 0);
+            field = value;
+        }
+    }
 
     /// <summary>The time at which an <see cref="LogNodeState.Connecting"/> node counts as not connected.</summary>
     public DateTimeOffset ConnectDeadline { get; set; }
@@ -72,6 +80,9 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     /// <summary>The nodes that run selected tasks, or ran them earlier.</summary>
     public SortedDictionary<string, LogNode> Nodes { get; } = new(StringComparer.Ordinal);
 
+    /// <summary>The number of nodes that have sent all lines.</summary>
+    public int DoneNodes { get; set; }
+
     /// <summary>The publishers that wait because the buffer is full.</summary>
     public InsertionOrderSet<long> Blocked { get; } = new();
 
@@ -82,7 +93,7 @@ internal sealed class LogSubscription(string id, long stream, LogSelector select
     public bool IsEmpty => _lines.Count == 0 && _dropped == 0;
 
     /// <summary>True if all nodes have sent all lines, and no node can be added.</summary>
-    public bool IsComplete => !Follows && Nodes.Values.All(node => node.State == LogNodeState.Done);
+    public bool IsComplete => !Follows && DoneNodes == Nodes.Count;
 
     /// <summary>Adds lines to the buffer, or counts them as dropped. Returns false if the buffer is full.</summary>
     public bool TryAdd(IReadOnlyCollection<LogMessage> lines)

@@ -15,10 +15,12 @@ namespace Swarm.Manager;
 /// <param name="content">All items. The owner changes them before it calls this class.</param>
 internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIndex content)
 {
+    private static readonly Comparer<FollowingNode> ById = Comparer<FollowingNode>.Create(static (a, b) => string.CompareOrdinal(a.Id, b.Id));
+
     // Connected nodes, and nodes that must still connect.
     private readonly SortedDictionary<string, FollowingNode> _nodes = new(StringComparer.Ordinal);
     private readonly Dictionary<long, FollowingNode> _byStream = [];
-    private readonly Dictionary<string, SortedDictionary<string, FollowingNode>> _byNetwork = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, SortedSet<FollowingNode>> _byNetwork = new(StringComparer.Ordinal);
     private readonly TaskDrains _drains = new();
 
     // The key of a timer is the node id: the next message of a connected node, or the end of the time to connect.
@@ -104,7 +106,7 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         {
             node.OnApplied();
             _markedNodes.Add(node.Id);
-            CheckDrainsThatWaitFor(node.Id);
+            CheckDrainsThatWaitFor(node.Id, node);
             Flush(view, now);
         }
     }
@@ -212,8 +214,12 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     private static IEnumerable<string> GetAddresses(Node node, string network) =>
         node.Attachments.Where(a => NetworkItems.HasAddresses(a) && a.Network.Id == network).SelectMany(static a => a.Addresses);
 
-    private IEnumerable<FollowingNode> GetNodesIn(string network) =>
-        (IEnumerable<FollowingNode>?)_byNetwork.GetValueOrDefault(network)?.Values ?? [];
+    private IEnumerable<FollowingNode> GetNodesIn(string network) => GetNodesFrom(network, first: null);
+
+    private IEnumerable<FollowingNode> GetNodesFrom(string network, FollowingNode? first) =>
+        !_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes) ? Enumerable.Empty<FollowingNode>()
+        : first is null ? nodes
+        : ById.Compare(first, nodes.Max) > 0 ? Enumerable.Empty<FollowingNode>() : nodes.GetViewBetween(first, nodes.Max);
 
     private void Mark(FollowingNode node, NetworkItemKey key)
     {
@@ -260,19 +266,23 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
         Outputs.Send(node.Stream, message);
     }
 
-    private void CheckDrainsThatWaitFor(string nodeId)
+    private void CheckDrainsThatWaitFor(string nodeId, FollowingNode? first = null)
     {
         foreach (string taskId in _drains.WaitingFor(nodeId))
         {
             var key = new NetworkItemKey(ItemKind.Task, taskId);
-            CheckDrain(key, content.Get(key)!);
+            CheckDrain(key, content.Get(key)!, first);
         }
     }
 
     // Finds a node that may still send new connections to a task. If there is none, the task's node is notified.
-    private void CheckDrain(NetworkItemKey key, NetworkItem task)
+    private void CheckDrain(NetworkItemKey key, NetworkItem task, FollowingNode? first = null)
     {
-        string? waitsFor = task.Networks.SelectMany(GetNodesIn).FirstOrDefault(node => !node.HasApplied(key))?.Id;
+        // Nodes often respond in the order of their ids. So the search continues at the node that has just responded.
+        string? Find(FollowingNode? start) => task.Networks
+            .Select(network => GetNodesFrom(network, start).FirstOrDefault(node => !node.HasApplied(key))?.Id).Min(StringComparer.Ordinal);
+
+        string? waitsFor = (first is null ? null : Find(first)) ?? Find(null);
         _drains.Set(key.Id, waitsFor ?? "");
         if (waitsFor is null && _nodes.TryGetValue(task.TaskNodeId, out FollowingNode? own))
         {
@@ -316,19 +326,19 @@ internal sealed class NetworkStreams(NetworkStreamOptions options, NetworkItemIn
     {
         if (isMember)
         {
-            if (!_byNetwork.TryGetValue(network, out SortedDictionary<string, FollowingNode>? nodes))
+            if (!_byNetwork.TryGetValue(network, out SortedSet<FollowingNode>? nodes))
             {
-                nodes = new SortedDictionary<string, FollowingNode>(StringComparer.Ordinal);
+                nodes = new SortedSet<FollowingNode>(ById);
                 _byNetwork.Add(network, nodes);
             }
 
-            nodes[node.Id] = node;
+            nodes.Add(node);
             return;
         }
 
         node.Networks.Remove(network);
-        SortedDictionary<string, FollowingNode> remaining = _byNetwork[network];
-        remaining.Remove(node.Id);
+        SortedSet<FollowingNode> remaining = _byNetwork[network];
+        remaining.Remove(node);
         if (remaining.Count == 0)
         {
             _byNetwork.Remove(network);

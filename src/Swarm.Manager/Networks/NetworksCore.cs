@@ -16,8 +16,8 @@ internal sealed class NetworksCore : IReactorCore
     private readonly NetworkItemIndex _content = new();
     private readonly NetworkStreams _streams;
 
-    // The tasks that nodes reported as stopping → the node.
-    private readonly SortedDictionary<string, string> _stopping = new(StringComparer.Ordinal);
+    // The tasks that nodes reported as stopping.
+    private readonly HashSet<string> _stopping = new(StringComparer.Ordinal);
     private IStoreReader? _view;
 
     /// <summary>Creates the state machine of a manager that is not the leader yet.</summary>
@@ -138,13 +138,13 @@ internal sealed class NetworksCore : IReactorCore
         }
 
         var stopping = new SortedSet<string>(taskIds.Where(id => view.Get<ClusterTask>(id)?.NodeId == nodeId), StringComparer.Ordinal);
-        var changed = new SortedSet<string>(_stopping.Where(s => s.Value == nodeId).Select(static s => s.Key), StringComparer.Ordinal);
+        var changed = new SortedSet<string>(view.TasksByNode(nodeId).Select(static t => t.Id).Where(_stopping.Contains), StringComparer.Ordinal);
         changed.SymmetricExceptWith(stopping);
         foreach (string id in changed)
         {
             if (stopping.Contains(id))
             {
-                _stopping[id] = nodeId;
+                _stopping.Add(id);
             }
             else
             {
@@ -190,7 +190,7 @@ internal sealed class NetworksCore : IReactorCore
     private void SetTask(string taskId, ClusterTask? task, IStoreReader view)
     {
         Node? node = task is { NodeId.Length: > 0 } ? view.Get<Node>(task.NodeId) : null;
-        NetworkItem? item = NetworkItems.Create(task, node, _stopping.ContainsKey(taskId));
+        NetworkItem? item = NetworkItems.Create(task, node, _stopping.Contains(taskId));
         if (item is null)
         {
             _stopping.Remove(taskId);

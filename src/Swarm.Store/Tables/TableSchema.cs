@@ -19,9 +19,10 @@ internal sealed class TableSchema
     public const int TaskByService = 1;
     public const int TaskByNode = 2;
 
-    // Indexes of nodes.
+    // Indexes of nodes. NodeByHostname finds a node by the owner of its host name, or by the name if no other node owns it.
     public const int NodeByRole = 1;
     public const int NodeByMembership = 2;
+    public const int NodeByHostname = 3;
 
     // Indexes of services.
     public const int ServiceByNetwork = 1;
@@ -94,7 +95,20 @@ internal sealed class TableSchema
             static (a, b) => a.Role == b.Role),
         new IndexDefinition<Node>(
             static (n, keys) => keys.Add(new("", "", (ulong)(n.Spec?.Membership ?? 0), n.Id)),
-            static (a, b) => a.Spec?.Membership == b.Spec?.Membership));
+            static (a, b) => a.Spec?.Membership == b.Spec?.Membership),
+        new IndexDefinition<Node>(AddHostname, static (a, b) => ReferenceEquals(a.Description, b.Description)));
+
+    private static void AddHostname(Node node, List<IndexKey> keys)
+    {
+        if (node.Description?.Engine?.Labels.GetValueOrDefault(NodeHostnames.OwnerLabel) is { Length: > 0 } owner)
+        {
+            keys.Add(new(owner.Split(' ')[0], "", new IdKey(node.Id).End, node.Id));
+        }
+        else if (node.Description?.Hostname is { Length: > 0 } hostname)
+        {
+            keys.Add(new("", hostname.ToUpperInvariant(), new IdKey(node.Id).End, node.Id));
+        }
+    }
 
     private static TableSchema Services() => Named(
         ObjectKind.Service,

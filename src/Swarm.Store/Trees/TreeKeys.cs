@@ -28,6 +28,9 @@ internal readonly record struct IdKey : ITreeKey<IdKey>
 
     public string Id { get; }
 
+    /// <summary>Gets the last characters as a number. An index that contains this number has the order of the table.</summary>
+    public ulong End => _end;
+
     public static int Compare(in IdKey a, in IdKey b) =>
         a._end != b._end ? a._end.CompareTo(b._end) : string.CompareOrdinal(a.Id, b.Id);
 

@@ -3,7 +3,7 @@ using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Store;
+using Swarm.Orchestration.Tests.Support;
 using State = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Requests;
@@ -227,7 +227,7 @@ public sealed class NodeRequestsCoreTests
             _state.Put(TestObjects.Task($"task-{node}", node, TaskState.Running));
         }
 
-        IStoreReader view = CountingStoreReader.Wrap(_state.View);
+        var view = new CountingReader(_state.View, new ReadCounter());
         _core.StartLeading(view, _state.Now);
         Read(Reader);
         foreach (string node in nodes)
@@ -241,7 +241,7 @@ public sealed class NodeRequestsCoreTests
         Report("n3", "t3", 1);
 
         Assert.Equal(nodes.Length + 3, Assert.Single(Reports()).Message.Tasks.Count);
-        Assert.InRange(((CountingStoreReader)(object)view).TasksByNodeCalls, nodes.Length, 5 * nodes.Length);
+        Assert.InRange(view.TasksByNodeCalls, nodes.Length, 5 * nodes.Length);
     }
 
     [Fact]

@@ -35,6 +35,15 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
     // Node → the time from which it can be asked again.
     private readonly Dictionary<string, DateTimeOffset> _repeat = new(StringComparer.Ordinal);
     private readonly HashSet<string> _managers = new(StringComparer.Ordinal);
+
+    // A check reads only the nodes that have changed, or whose timer has expired. The other two sets keep the results.
+    private readonly SortedSet<string> _changed = new(StringComparer.Ordinal);
+    private readonly TimerQueue<string> _timers = new();
+    private readonly SortedSet<string> _requests = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _delaying = new(StringComparer.Ordinal);
+
+    // The nodes that did not trust the current root when all nodes were last read.
+    private readonly Queue<string> _distrusting = new();
     private IStoreReader? _view;
     private ByteString _newRoot = ByteString.Empty;
     private CertificateAuthorityInfo? _authority;
@@ -65,9 +74,8 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
         (_isLeader, _isWriting, _due, _authority) = (false, false, null, null);
         Outputs.Clear();
         (_newRoot, Problem) = (ByteString.Empty, "");
-        _waiting.Clear();
         _offline.Clear();
-        _repeat.Clear();
+        ClearNodes();
     }
 
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
@@ -105,8 +113,10 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
     /// <summary>Processes the managers that can be reached. The change always waits for them, because other managers call them.</summary>
     public void OnManagers(IEnumerable<string> nodeIds, DateTimeOffset now)
     {
+        _changed.UnionWith(_managers.Where(_waiting.Contains));
         _managers.Clear();
         _managers.UnionWith(nodeIds);
+        _changed.UnionWith(_managers.Where(_waiting.Contains));
         Check(now);
     }
 
@@ -132,6 +142,20 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
     private static bool CanRequest(Node node) =>
         node.Certificate is { } certificate && certificate.Status?.State is not (Issuance.Renew or Issuance.Pending or Issuance.Rotate);
 
+    private static bool Trusts(Node node, ByteString root) =>
+        node.Description?.TlsInfo is { } tls && PemCertificates.Normalize(tls.TrustRoot).Equals(root);
+
+    private void ClearNodes()
+    {
+        _waiting.Clear();
+        _repeat.Clear();
+        _changed.Clear();
+        _timers.Clear();
+        _requests.Clear();
+        _delaying.Clear();
+        _distrusting.Clear();
+    }
+
     private void ReadCluster()
     {
         ByteString root = _view!.All<Cluster>().FirstOrDefault()?.RootCa?.RootRotation?.CaCert ?? ByteString.Empty;
@@ -141,8 +165,7 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
         }
 
         (_newRoot, _authority, Problem) = (root, null, "");
-        _waiting.Clear();
-        _repeat.Clear();
+        ClearNodes();
         if (root.IsEmpty)
         {
             return;
@@ -174,6 +197,7 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
         else
         {
             _waiting.Add(node.Id);
+            _changed.Add(node.Id);
         }
     }
 
@@ -182,6 +206,15 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
         _waiting.Remove(nodeId);
         _offline.Remove(nodeId);
         _repeat.Remove(nodeId);
+        _changed.Remove(nodeId);
+        ClearResult(nodeId);
+    }
+
+    private void ClearResult(string nodeId)
+    {
+        _timers.Cancel(nodeId);
+        _requests.Remove(nodeId);
+        _delaying.Remove(nodeId);
     }
 
     private void Check(DateTimeOffset now)
@@ -202,42 +235,58 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
             return;
         }
 
-        var requests = new List<string>();
-        bool isComplete = true;
-        foreach (Node node in _waiting.Select(id => _view.Get<Node>(id)).OfType<Node>())
+        while (_timers.TryTakeDue(now, out string nodeId))
         {
-            isComplete &= IsOffline(node, now);
-            if (!CanRequest(node))
-            {
-                continue;
-            }
-
-            if (_repeat.TryGetValue(node.Id, out DateTimeOffset repeat) && now < repeat)
-            {
-                isComplete = false;
-                _due = TimerQueue.Earliest(_due, repeat);
-            }
-            else
-            {
-                requests.Add(node.Id);
-            }
+            _changed.Add(nodeId);
         }
 
-        if (requests.Count > 0 && now >= _nextRequest)
+        foreach (Node node in _changed.Select(_view.Get<Node>).OfType<Node>())
+        {
+            CheckNode(node, now);
+        }
+
+        _changed.Clear();
+        _due = _timers.Next;
+        if (_requests.Count > 0 && now >= _nextRequest)
         {
             _nextRequest = now + RequestInterval;
-            string[] next = [.. requests.Take(MaxRequests)];
+            string[] next = [.. _requests.Take(MaxRequests)];
             Array.ForEach(next, id => _repeat[id] = now + RepeatDelay);
+            _changed.UnionWith(next);
             Write(new RootRotationOutput.Request(next));
         }
-        else if (requests.Count > 0)
+        else if (_requests.Count > 0)
         {
             _due = TimerQueue.Earliest(_due, _nextRequest);
         }
-        else if (isComplete)
+        else if (_delaying.Count == 0)
         {
             // All remaining nodes are requested to renew their certificates. They read this when they return.
             Write(new RootRotationOutput.Finish(_newRoot, _waiting.Count));
+        }
+    }
+
+    private void CheckNode(Node node, DateTimeOffset now)
+    {
+        ClearResult(node.Id);
+        if (!IsOffline(node, now))
+        {
+            _delaying.Add(node.Id);
+        }
+
+        if (!CanRequest(node))
+        {
+            return;
+        }
+
+        if (_repeat.TryGetValue(node.Id, out DateTimeOffset repeat) && now < repeat)
+        {
+            _delaying.Add(node.Id);
+            _timers.SetEarlier(node.Id, repeat);
+        }
+        else
+        {
+            _requests.Add(node.Id);
         }
     }
 
@@ -256,17 +305,29 @@ internal sealed class RootRotationCore(CaOptions options, CertificateIssuer issu
             return true;
         }
 
-        _due = TimerQueue.Earliest(_due, end);
+        _timers.SetEarlier(node.Id, end);
         return false;
     }
 
     private bool IsCurrentRootTrusted(DateTimeOffset now)
     {
         ByteString root = PemCertificates.Normalize(_view!.All<Cluster>().FirstOrDefault()?.RootCa?.CaCert ?? ByteString.Empty);
-        return !root.IsEmpty
-            && _view.All<Node>().All(node =>
-                node.Description?.TlsInfo is { } tls && PemCertificates.Normalize(tls.TrustRoot).Equals(root))
-            && ClientRecords.TrustRoot(_view, ClusterCa.DigestOf(root), now);
+        while (_distrusting.TryPeek(out string? id) && (_view.Get<Node>(id) is not { } known || Trusts(known, root)))
+        {
+            _distrusting.Dequeue();
+        }
+
+        if (root.IsEmpty || _distrusting.Count > 0 || !ClientRecords.TrustRoot(_view, ClusterCa.DigestOf(root), now))
+        {
+            return false;
+        }
+
+        foreach (Node node in _view.All<Node>().Where(n => !Trusts(n, root)))
+        {
+            _distrusting.Enqueue(node.Id);
+        }
+
+        return _distrusting.Count == 0;
     }
 
     // Only the last decision of a step is written.

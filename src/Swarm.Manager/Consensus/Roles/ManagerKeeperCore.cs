@@ -28,6 +28,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     public static readonly TimeSpan DemotionPause = TimeSpan.FromMinutes(1);
 
     private const int MaxDoublings = 6;
+
+    // If more nodes have the same host name, one check in each interval costs less than a comparison after each change.
+    private const int MaxSameName = 16;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
@@ -52,6 +55,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private int _reportedCount;
     private DateTimeOffset _reportsFrom;
 
+    // The managers, if the last check found nothing to do and no later change can alter this result. Then no check must read all nodes.
+    private ManagerSite[]? _idleSites;
+
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
 
     public DateTimeOffset? NextTimer { get; private set; }
@@ -67,7 +73,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
     public void StopLeading()
     {
-        (_view, _inFlight, NextTimer, _reportedCount) = (null, null, null, 0);
+        (_view, _inFlight, NextTimer, _reportedCount, _idleSites) = (null, null, null, 0, null);
         RestartDelays();
     }
 
@@ -84,6 +90,10 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             if (_view is not null && (change.New ?? change.Old) is Node)
             {
                 NextTimer ??= now + CheckInterval;
+                if (_idleSites is { } sites && (CanMatter(change.Old as Node, sites, view) || CanMatter(change.New as Node, sites, view)))
+                {
+                    _idleSites = null;
+                }
             }
         }
 
@@ -95,6 +105,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     /// <summary>Processes the current members of the Raft group and their status.</summary>
     public void OnMembers(IReadOnlyList<ManagerMember> members, DateTimeOffset now)
     {
+        _idleSites = members.SequenceEqual(_members) ? _idleSites : null;
         _members = members;
         Check(now);
     }
@@ -131,6 +142,28 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
     private static bool IsBetter(ManagerSite candidate, ManagerSite manager, ManagerSite[] managers) =>
         candidate.Overlap(managers.Where(other => other != manager)) < manager.Overlap(managers);
+
+    // Checks whether a node can cause a change while all managers are healthy.
+    private bool CanMatter(Node? node, ManagerSite[] managers, IStoreReader view)
+    {
+        if (node is null || IsManager(node) || ManagerSite.GetOfferedAddress(node) is not { Length: > 0 } address)
+        {
+            return IsManager(node);
+        }
+
+        var site = new ManagerSite(node, address);
+        if (IsCandidate(node) && (managers.Length < wanted || managers.Any(m => IsBetter(site, m, managers))))
+        {
+            return true;
+        }
+
+        // A successor has the same host name. Nodes with exactly this name are the first in the list.
+        string name = node.Description.Hostname;
+        Node[] sameName = [.. view.ByNamePrefix<Node>(name).TakeWhile(n => ObjectNaming.GetName(n).Length == name.Length).Take(MaxSameName)];
+        return sameName.Length == MaxSameName || sameName.Any(other => IsReplaced(node, other) || IsReplaced(other, node));
+
+        static bool IsReplaced(Node former, Node next) => former.Status?.State == NodeState.Down && ManagerSite.IsSuccessor(former, next, ChangeDelay);
+    }
 
     private void OnNodeChanged(Node old, Node? node, DateTimeOffset now)
     {
@@ -170,8 +203,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
     private void Check(DateTimeOffset now)
     {
-        if (_view is null)
+        if (_view is null || _idleSites is not null)
         {
+            NextTimer = null;
             return;
         }
 
@@ -205,6 +239,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
         bool isIdle = _inFlight is null && _awaySince.Count == 0 && _improvableSince is null && _pauses.Next is null && now >= _reportsFrom;
         NextTimer = isIdle ? null : now + CheckInterval;
+        _idleSites = isIdle ? GetSites(managers) : null;
     }
 
     // Only the status list of a leader says who is reachable. A member that is not a manager means that a demotion is in progress.
@@ -230,7 +265,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
                 : null;
         }
 
-        ManagerSite[] sites = [.. managers.Select(n => new ManagerSite(n, FindMember(n)!.Addr))];
+        ManagerSite[] sites = GetSites(managers);
         bool isOneMachine = sites.All(static site => site.IsLoopback);
         ManagerSite[] candidates =
         [
@@ -310,6 +345,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
         && node.Spec.Availability != NodeSpec.Types.Availability.Drain
         && ManagerSite.GetOfferedAddress(node).Length > 0 && !_pauses.IsSet(node.Id);
+
+    private ManagerSite[] GetSites(Node[] managers) => [.. managers.Select(n => new ManagerSite(n, FindMember(n)!.Addr))];
 
     private bool HasFailed(ManagerSite candidate) => _failedPromotions.ContainsKey(candidate.Node.Id);
 

@@ -15,7 +15,8 @@ namespace Swarm.Manager;
 /// </summary>
 /// <param name="nodeId">The node.</param>
 /// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
-internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null)
+/// <param name="nodes">Receives the secrets and configs that the node uses. Null if they are not needed.</param>
+internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null, DependentNodes? nodes = null)
 {
     private readonly Dictionary<string, ClusterTask> _sentTasks = new(StringComparer.Ordinal);
     private readonly Dictionary<DependencyKey, IMessage> _sentDependencies = [];
@@ -29,6 +30,9 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     /// <summary>The number of objects that may have changed.</summary>
     public int MarkedCount => _markedTasks.Count + _markedDependencies.Count + _markedVolumes.Count;
 
+    /// <summary>The secrets and configs that the node uses.</summary>
+    public IEnumerable<DependencyKey> UsedDependencies => _useCounts.Keys;
+
     /// <summary>Marks a task that is or was on this node, because it may have changed.</summary>
     public void MarkTask(string taskId) => _markedTasks.Add(taskId);
 
@@ -36,13 +40,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
     public bool IsHeld(string taskId) => _sentTasks.GetValueOrDefault(taskId)?.DesiredState == TaskState.Assigned;
 
     /// <summary>Marks a secret or config that this node uses, because it may have changed.</summary>
-    public void MarkDependency(DependencyKey key)
-    {
-        if (_useCounts.ContainsKey(key))
-        {
-            _markedDependencies.Add(key);
-        }
-    }
+    public void MarkDependency(DependencyKey key) => _markedDependencies.Add(key);
 
     /// <summary>Marks all objects that could differ from the state. Used for the first message, and after changes were lost.</summary>
     public void MarkAll(IStoreReader view)
@@ -117,6 +115,11 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
         {
             int users = _useCounts.GetValueOrDefault(key);
             _useCounts[key] = users + 1;
+            if (users == 0)
+            {
+                nodes?.Add(key, nodeId);
+            }
+
             if (users == 0 || (secrets?.Find(key.Id) is not null && !_sentDependencies.ContainsKey(key)))
             {
                 _markedDependencies.Add(key);
@@ -130,6 +133,7 @@ internal sealed class AssignmentSet(string nodeId, DriverSecrets? secrets = null
             if (users == 0)
             {
                 _useCounts.Remove(key);
+                nodes?.Remove(key, nodeId);
                 _markedDependencies.Add(key);
             }
         }

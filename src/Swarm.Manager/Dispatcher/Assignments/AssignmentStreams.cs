@@ -19,6 +19,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
 {
     private readonly SortedDictionary<string, AssignmentStream> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<long, AssignmentStream> _byNumber = [];
+    private readonly DependentNodes _dependents = new();
 
     // The key of a timer is the node id.
     private readonly TimerQueue<string> _timers = new();
@@ -38,7 +39,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     public void Open(long number, string nodeId, IStoreReader view, DateTimeOffset now, bool isPaused = false)
     {
         Close(nodeId, ReactorErrors.MustDisconnect());
-        var stream = new AssignmentStream(number, nodeId, secrets) { IsPaused = isPaused };
+        var stream = new AssignmentStream(number, nodeId, secrets, _dependents) { IsPaused = isPaused };
         stream.Set.MarkAll(view);
         _byNode.Add(nodeId, stream);
         _byNumber.Add(number, stream);
@@ -111,10 +112,10 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     public void OnDependencyChanged(ResourceType kind, string id)
     {
         var key = new DependencyKey(kind, id);
-        foreach (AssignmentStream stream in _byNode.Values)
+        foreach (string nodeId in _dependents.Find(key))
         {
-            stream.Set.MarkDependency(key);
-            _markedNodes.Add(stream.NodeId);
+            _byNode[nodeId].Set.MarkDependency(key);
+            _markedNodes.Add(nodeId);
         }
     }
 
@@ -176,6 +177,10 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         _byNode.Remove(stream.NodeId);
         _byNumber.Remove(stream.Number);
         _timers.Cancel(stream.NodeId);
+        foreach (DependencyKey key in stream.Set.UsedDependencies)
+        {
+            _dependents.Remove(key, stream.NodeId);
+        }
     }
 
     private void MarkTask(ClusterTask? task)
@@ -224,15 +229,41 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     }
 }
 
+/// <summary>The nodes that use each secret or config.</summary>
+internal sealed class DependentNodes
+{
+    private readonly Dictionary<DependencyKey, SortedSet<string>> _nodes = [];
+
+    public IEnumerable<string> Find(DependencyKey key) => _nodes.GetValueOrDefault(key) ?? [];
+
+    public void Add(DependencyKey key, string nodeId)
+    {
+        if (!_nodes.TryGetValue(key, out SortedSet<string>? nodes))
+        {
+            _nodes.Add(key, nodes = new SortedSet<string>(StringComparer.Ordinal));
+        }
+
+        nodes.Add(nodeId);
+    }
+
+    public void Remove(DependencyKey key, string nodeId)
+    {
+        if (_nodes[key].Remove(nodeId) && _nodes[key].Count == 0)
+        {
+            _nodes.Remove(key);
+        }
+    }
+}
+
 /// <summary>An open assignments stream of one node.</summary>
-internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets? secrets)
+internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets? secrets, DependentNodes dependents)
 {
     public long Number => number;
 
     public string NodeId => nodeId;
 
     /// <summary>The assignments that the node has received.</summary>
-    public AssignmentSet Set { get; } = new(nodeId, secrets);
+    public AssignmentSet Set { get; } = new(nodeId, secrets, dependents);
 
     /// <summary>True while a message is being written.</summary>
     public bool Busy { get; set; }

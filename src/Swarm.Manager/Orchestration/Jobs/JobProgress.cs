@@ -23,6 +23,11 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
         }
 
         ulong run = job.GetRun();
+        if (HasWorkLeft(job, run, state))
+        {
+            return default;
+        }
+
         var finished = new HashSet<SlotKey>();
         ulong completed = 0;
         foreach (IGrouping<SlotKey, ClusterTask> tasks in state.TasksByService(job.Id).Where(t => t.GetRun() == run)
@@ -34,10 +39,6 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
                 completed++;
                 finished.Add(tasks.Key);
             }
-            else if (slot.Runnable.Length > 0)
-            {
-                return default;
-            }
             else if (slot.Newest is { } newest && !RestartSupervisor.ShouldRestart(newest, slot))
             {
                 finished.Add(tasks.Key);
@@ -48,6 +49,29 @@ internal readonly record struct JobProgress(bool HasEnded, bool HasSucceeded)
             ? (ulong)finished.Count >= replicated.TotalCompletions
             : !state.All<Node>().Any(node => IsMissing(job, node, finished));
         return new JobProgress(hasEnded, hasEnded && completed >= (job.Spec?.ReplicatedJob?.TotalCompletions ?? (ulong)Math.Max(finished.Count, 1)));
+    }
+
+    // This runs after each change of a task, so it stops at the first slot with work. Slots start in their order: the last slot is the most
+    // likely one to have work.
+    private static bool HasWorkLeft(Service job, ulong run, IStoreReader state)
+    {
+        bool IsActive(ClusterTask task) => task.GetRun() == run && task.DesiredState <= TaskState.Complete && !HasCompleted(task)
+            && !SlotKey.Of(task, job).GetTasks(job, state).Any(HasCompleted);
+        bool HasCompleted(ClusterTask task) =>
+            task.GetRun() == run && task.DesiredState < TaskState.Remove && task.ObservedState() == TaskState.Complete;
+
+        if (job.Spec?.ReplicatedJob is { TotalCompletions: > 0 } replicated)
+        {
+            ClusterTask[] last = [.. state.TasksBySlot(job.Id, replicated.TotalCompletions - 1).Where(t => t.GetRun() == run)];
+
+            // A change during a run can lower the number of slots. Then higher slots also count.
+            if (last.Length == 0 ? !state.TasksBySlot(job.Id, replicated.TotalCompletions).Any() : last.Any(IsActive))
+            {
+                return true;
+            }
+        }
+
+        return state.TasksByService(job.Id).Any(IsActive);
     }
 
     private static bool IsMissing(Service job, Node node, HashSet<SlotKey> finished) =>

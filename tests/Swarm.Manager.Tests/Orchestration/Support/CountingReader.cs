@@ -10,6 +10,8 @@ internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreRea
 {
     public ulong Index => inner.Index;
 
+    public int TasksByNodeCalls { get; private set; }
+
     public T? Get<T>(string id)
         where T : class, IStoreObject => reads.Lookup(inner.Get<T>(id));
 
@@ -32,7 +34,11 @@ internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreRea
 
     public IEnumerable<ClusterTask> TasksBySlot(string serviceId, ulong slot) => reads.List(inner.TasksBySlot(serviceId, slot));
 
-    public IEnumerable<ClusterTask> TasksByNode(string nodeId) => reads.List(inner.TasksByNode(nodeId));
+    public IEnumerable<ClusterTask> TasksByNode(string nodeId)
+    {
+        TasksByNodeCalls++;
+        return reads.List(inner.TasksByNode(nodeId));
+    }
 
     public IEnumerable<ClusterTask> TasksByServiceAndNode(string serviceId, string nodeId) =>
         reads.List(inner.TasksByServiceAndNode(serviceId, nodeId));
@@ -50,4 +56,8 @@ internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreRea
     public IEnumerable<Service> ServicesByPublishedPort(uint port) => reads.List(inner.ServicesByPublishedPort(port));
 
     public IEnumerable<Resource> ResourcesByKind(string kind) => reads.List(inner.ResourcesByKind(kind));
+
+    IEnumerable<Node> IStoreReader.NodesWithHostname(string hostname) => reads.List(inner.NodesWithHostname(hostname));
+
+    IEnumerable<Node> IStoreReader.NodesWithHostnameOf(string ownerId) => reads.List(inner.NodesWithHostnameOf(ownerId));
 }

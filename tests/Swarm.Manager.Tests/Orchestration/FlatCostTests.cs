@@ -1,0 +1,337 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using Google.Protobuf.WellKnownTypes;
+using Microsoft.Extensions.Time.Testing;
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Core;
+using Swarm.Manager.ControlApi;
+using Swarm.Orchestration;
+using Swarm.Orchestration.Tests.Support;
+using Swarm.Security;
+using Swarm.Store;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Manager.Tests;
+
+/// <summary>Tests that one change costs the same in small and in large clusters.</summary>
+public sealed class FlatCostTests
+{
+    // Trees get deeper, so a write copies more of their nodes. Also, a full list can grow in any step.
+    private const int MaxByteFactor = 2;
+    private const int ExtraBytes = 8_000;
+
+    [Fact]
+    public void Step_InALargerCluster_ReadsAndAllocatesNoMore()
+    {
+        // The first run also pays for static fields.
+        Measure(nodes: 10);
+        Dictionary<string, (long Reads, long Bytes)> small = Measure(nodes: 1_000);
+        List<string> growing = [];
+        for (int nodes = 10_000; nodes <= TestSeeds.Of(100_000, few: 10_000); nodes *= 10)
+        {
+            foreach ((string step, (long reads, long bytes)) in Measure(nodes))
+            {
+                string line = $"{step}: (reads, bytes) are {small[step]} with 1000 nodes, and {(reads, bytes)} with {nodes}";
+                TestContext.Current.TestOutputHelper?.WriteLine(line);
+                if (reads > small[step].Reads || bytes > (MaxByteFactor * small[step].Bytes) + ExtraBytes)
+                {
+                    growing.Add(line);
+                }
+            }
+        }
+
+        Assert.True(growing.Count == 0, string.Join('\n', growing));
+    }
+
+    [Theory]
+    [InlineData(500)]
+    [InlineData(1_000)]
+    public async Task JobProgress_ManyTasksHaveCompleted_ReadsOnlyTheLastSlot(int started)
+    {
+        await using var world = new World();
+        world.AddNodes(1);
+        string id = world.CreateService(TestSpecs.ReplicatedJob("job", completions: 1_000, concurrent: 100));
+        while (world.View.Count<ClusterTask>() < started)
+        {
+            world.Do(static tx =>
+            {
+                foreach (ClusterTask task in tx.All<ClusterTask>().Where(static t => t.ObservedState() == TaskState.Assigned))
+                {
+                    tx.Update(task.WithStatus(new ClusterTaskStatus { State = TaskState.Complete, Timestamp = tx.Now }));
+                }
+            });
+        }
+
+        var reads = new ReadCounter();
+        Assert.False(ServiceCompletion.HasRunEnded(world.Service(id), new CountingReader(world.View, reads)));
+        Assert.InRange(reads.Count, 1, 4);
+    }
+
+    private static Dictionary<string, (long Reads, long Bytes)> Measure(int nodes)
+    {
+        // This id is the last in the table, so that a search in all nodes does not end early.
+        const string Late = "zzzzzzzz";
+        using var c = new LargeCluster(nodes);
+        c.Step("a node joins", static tx => tx.Create(TestObjects.Node(Late)));
+        c.Step("a node connects", Report(Late, NodeState.Ready, c.Describe("late")));
+        c.Step("a node opens its streams", () => c.OpenStreams(Late));
+        c.Step("a node reports a task that stops", () => c.Networks.SetStopping("n0000001", ["t0000001"], c.Now));
+        c.Step("a Docker Engine looks for others", () =>
+            Assert.Equal(IntroductionResult.Accepted, c.Introduction.Open(IPAddress.Parse("10.0.0.1"), out _)));
+        c.Step("a node gets the name of another node", Report(Late, NodeState.Ready, c.Describe("n0000007")));
+        Assert.NotEmpty(c.State.Get<Node>(Late)!.GetHostnameProblem());
+        c.Step("a node gets a free name", Report(Late, NodeState.Ready, c.Describe("free")));
+        c.Step("a node goes DOWN", Report("n0000002", NodeState.Down));
+        c.Step("a node returns", Report("n0000002", NodeState.Ready, c.Describe("n0000002")));
+        c.Step("a node is drained", static tx =>
+            Change<Node>(tx, "n0000003", static n => n.WithSpec(n.Spec.WithAvailability(NodeSpec.Types.Availability.Drain))));
+        c.Step("a node is removed", tx => NodeCommands.Remove(tx, tx.Get<Node>("n0000004")!, force: true, c.Issuer, []));
+        c.Step("a task of a large service fails", static tx =>
+            Change<ClusterTask>(tx, "t0000005", t => t.WithStatus(new ClusterTaskStatus { State = TaskState.Failed, Timestamp = tx.Now })));
+        Assert.All<ulong>([3, 4, 5, 6], slot =>
+            Assert.Single(c.State.TasksBySlot("large", slot), t => t.NodeId.Length > 0 && t.DesiredState == TaskState.Running));
+        Assert.Equal(2, c.State.TasksBySlot("large", 6).Count());
+
+        c.Step("a secret is created", static tx => tx.Create(TestObjects.Secret("secret")));
+        ServiceSpec spec = TestSpecs.Replicated("small", 1, static s => s.Task.Container.Secrets.Add(new SecretReference { SecretId = "secret" }));
+        c.Step("a service is created", tx => tx.Create(new Service { Id = "small", SpecVersion = new ObjectVersion { Index = 1 }, Spec = spec }));
+        c.Step("a secret changes", static tx => Change<Secret>(tx, "secret", static s => s.WithSpec(TestObjects.Secret("secret", size: 4).Spec)));
+        c.Step("a service is updated", tx =>
+            Change<Service>(tx, "small", s => s.WithSpec(spec.WithImage("web:2")).WithSpecVersion(new ObjectVersion { Index = 2 })));
+        Assert.Single(c.State.TasksByService("small"), static t => t.Spec.Container.Image == "web:2" && t.ObservedState() == TaskState.Running);
+        c.Step("a service is removed", static tx => tx.Remove<Service>("small"));
+        Assert.Empty(c.State.TasksByService("small"));
+        c.Step("time passes", static () => { });
+
+        c.EndRootChange();
+        c.Step("a node goes DOWN after a change of the root", Report("n0000006", NodeState.Down));
+        return c.Steps;
+    }
+
+    private static Action<IStoreTransaction> Report(string id, NodeState state, NodeDescription? description = null) =>
+        new DispatcherCommand.WriteNodes([new DispatcherCommand.NodeWrite(id, state, "", null, description)]).Apply;
+
+    private static void Change<T>(IStoreTransaction tx, string id, Func<T, T> change)
+        where T : class, IStoreObject => tx.Update(change(tx.Get<T>(id)!));
+
+    /// <summary>
+    /// A leader with the standard controllers and the state machines of its reactors. Each node has one task. A change of the
+    /// root certificate is in progress.
+    /// </summary>
+    private sealed class LargeCluster : IDisposable
+    {
+        private const string Manager = "manager0";
+
+        // More streams would only make the test slow.
+        private const int MaxNodesWithStreams = 10_000;
+
+        private readonly FakeTimeProvider _time = new();
+        private readonly ReadCounter _reads = new();
+        private readonly DispatcherOutputs _outputs = new();
+        private readonly EngineDescription _engine = new() { Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" } };
+        private readonly NodeRequestsCore _requests = new(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
+        private readonly LogBrokerCore _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));
+        private readonly RootRotationCore _roots;
+        private readonly AssignmentStreams _assignments;
+        private readonly IReactorCore[] _cores;
+        private readonly ManualMailbox _mailbox;
+        private readonly LocalProposer _log;
+        private readonly StoreWriter _writer;
+        private readonly FeedReader _changes;
+        private readonly SimulatedAgents _agents;
+        private long _streams;
+
+        public LargeCluster(int nodes)
+        {
+            _mailbox = new ManualMailbox(_time);
+            _log = new LocalProposer(_mailbox, 1);
+            IReadOnlyList<Func<IController>> controllers = [.. OrchestrationControllers.Default().Select(CountReads)];
+            _writer = new StoreWriter(
+                new StoreWriterOptions(), _log, controllers, _mailbox, seed: 1, start: StoreView.FromObjects(1, CreateObjects(nodes)));
+            _writer.Start();
+            _mailbox.Pump();
+            _changes = _writer.Feed.Subscribe(int.MaxValue);
+            _changes.TryRead(out _);
+            _agents = new SimulatedAgents(_writer.Feed, Run);
+
+            var keeper = new ManagerKeeperCore(wanted: 1, Manager);
+            keeper.OnMembers([new ManagerMember(Manager, "10.8.8.8:4242", true, RaftMemberStatus.Types.Reachability.Reachable)], Now);
+            _roots = new RootRotationCore(new CaOptions(), Issuer);
+            _assignments = new AssignmentStreams(new DispatcherOptions(), _outputs);
+            _cores = [Networks, _requests, _logs, _roots, keeper, new RoleCore(TimeSpan.FromSeconds(1)), new VolumesCore(), new ScalingCore(Read)];
+            Array.ForEach(_cores, core => core.StartLeading(Read(), Now));
+            Introduction.Reset(State.All<Node>());
+            foreach (Node node in State.All<Node>().Take(MaxNodesWithStreams))
+            {
+                OpenStreams(node.Id);
+                TakeOutputs();
+            }
+
+            Advance(seconds: 20);
+        }
+
+        public Dictionary<string, (long Reads, long Bytes)> Steps { get; } = [];
+
+        public SimulatedCertificateIssuer Issuer { get; } = new(new SeededRandom(3));
+
+        public NetworksCore Networks { get; } = new(new NetworkStreamOptions());
+
+        public WorkerIntroduction Introduction { get; } = new(new WorkerIntroductionOptions(), seed: 1);
+
+        public StoreView State => _writer.Committed;
+
+        public DateTimeOffset Now => _time.GetUtcNow();
+
+        public void Dispose()
+        {
+            _agents.Dispose();
+            _changes.Dispose();
+            _log.Dispose();
+        }
+
+        public NodeDescription Describe(string hostname) => new() { Hostname = hostname, Engine = _engine };
+
+        public void Step(string name, Action<IStoreTransaction> command) => Step(name, () => Run(command));
+
+        /// <summary>Measures some work, and all that follows from it in the next seconds.</summary>
+        public void Step(string name, Action work)
+        {
+            (long reads, long bytes) = (_reads.Count, GC.GetAllocatedBytesForCurrentThread());
+            work();
+            Advance(seconds: 7);
+            Steps.Add(name, (_reads.Count - reads, GC.GetAllocatedBytesForCurrentThread() - bytes));
+            Assert.Equal(0, _writer.Counters.Errors);
+        }
+
+        public void OpenStreams(string nodeId)
+        {
+            _assignments.Open(++_streams, nodeId, Read(), Now);
+            Networks.Open(_streams, nodeId, Now);
+            _requests.Follow(_streams, nodeId, Now);
+            _logs.Listen(_streams, nodeId);
+        }
+
+        /// <summary>Keeps the former root for the nodes that do not trust the current root.</summary>
+        public void EndRootChange()
+        {
+            Run(static tx =>
+            {
+                FormerRoots.Add(tx, tx.Get<Cluster>("cluster")!.RootCa.RootRotation.CaCert);
+                Change<Cluster>(tx, "cluster", static c => c.WithRootCa(c.RootCa.WithRootRotation(null)));
+                Change<Node>(tx, "n0000002", n => n.WithDescription(n.Description.WithTlsInfo(tx.Get<Node>(Manager)!.Description.TlsInfo)));
+            });
+        }
+
+        private IEnumerable<IStoreObject> CreateObjects(int nodes)
+        {
+            var version = new ObjectVersion { Index = 1 };
+            var meta = new Meta { Version = version, CreatedAt = Timestamp.FromDateTimeOffset(Now), UpdatedAt = Timestamp.FromDateTimeOffset(Now) };
+            var root = new RootCA
+            {
+                CaCert = Issuer.CreateRoot(Now).CertificatePem, RootRotation = new RootRotation { CaCert = Issuer.CreateRoot(Now).CertificatePem },
+            };
+            yield return TestObjects.Cluster().WithRootCa(root).WithMeta(meta);
+
+            ServiceSpec spec = TestSpecs.Replicated("large", (ulong)nodes);
+            yield return new Service { Id = "large", Meta = meta, Spec = spec, SpecVersion = version };
+
+            var tls = new NodeTLSInfo { TrustRoot = root.CaCert };
+            var certificate = new Certificate();
+            var worker = new NodeSpec();
+            var running = new ClusterTaskStatus { State = TaskState.Running, Timestamp = meta.CreatedAt };
+            Node CreateNode(string id, string address, NodeSpec nodeSpec) => new()
+            {
+                Id = id, Meta = meta, Spec = nodeSpec, Role = nodeSpec.DesiredRole, Certificate = certificate,
+                Description = new NodeDescription { Hostname = id, Engine = _engine, TlsInfo = tls },
+                Status = new NodeStatus { State = NodeState.Ready, Addr = address },
+            };
+
+            yield return CreateNode(
+                Manager, "10.8.8.8", new NodeSpec { DesiredRole = NodeRole.Manager, Availability = NodeSpec.Types.Availability.Pause });
+            for (int i = 0; i < nodes; i++)
+            {
+                Node node = CreateNode($"n{i:D7}", $"10.{i >> 16}.{(i >> 8) & 255}.{i & 255}", worker);
+                yield return node;
+                yield return new ClusterTask
+                {
+                    Id = $"t{i:D7}", Meta = meta, ServiceId = "large", Slot = (ulong)i + 1, NodeId = node.Id, Spec = spec.Task, SpecVersion = version,
+                    ServiceAnnotations = spec.Annotations, DesiredState = TaskState.Running, Status = running,
+                };
+            }
+        }
+
+        private Func<IController> CountReads(Func<IController> create) => () => new CountingController(create(), _reads);
+
+        private CountingReader Read() => new(State, _reads);
+
+        private void Run(Action<IStoreTransaction> command)
+        {
+            Task done = _writer.SubmitAsync("test", tx => command(new CountingTransaction(tx, _reads)));
+            _mailbox.Pump();
+            Assert.True(done.IsCompletedSuccessfully, done.Exception?.ToString());
+            DeliverChanges();
+        }
+
+        private void Advance(int seconds)
+        {
+            for (int i = 0; i < seconds; i++)
+            {
+                _agents.Run();
+                _time.Advance(TimeSpan.FromSeconds(1));
+                _mailbox.Pump();
+                DeliverChanges();
+                _assignments.OnTimer(Read(), Now);
+                foreach (IReactorCore core in _cores.Where(c => c.NextTimer <= Now))
+                {
+                    core.OnTimer(Now);
+                }
+
+                TakeOutputs();
+            }
+        }
+
+        private void DeliverChanges()
+        {
+            while (_changes.TryRead(out FeedItem? item))
+            {
+                var view = new CountingReader(item.View, _reads);
+                foreach (StoreChange change in item.Changes)
+                {
+                    Introduction.OnChanged(change);
+                    if (change.Subject is ClusterTask)
+                    {
+                        _assignments.OnTaskChanged((ClusterTask?)change.Old, (ClusterTask?)change.New);
+                    }
+                    else if (change.Subject is Secret)
+                    {
+                        _assignments.OnDependencyChanged(ResourceType.Secret, change.Subject.Id);
+                    }
+                }
+
+                _assignments.Flush(view, Now);
+                foreach (IReactorCore core in _cores)
+                {
+                    core.OnChanges(view, item.Changes, Now);
+                }
+
+                TakeOutputs();
+            }
+        }
+
+        private void TakeOutputs()
+        {
+            foreach (ReactorOutput.Send send in _outputs.Take().OfType<ReactorOutput.Send>())
+            {
+                _assignments.OnDrained(send.Stream, Read(), Now);
+            }
+
+            if (_roots.Outputs.Take().Count > 0)
+            {
+                _roots.OnWritten(isWritten: true, Now);
+            }
+
+            Array.ForEach(_cores, static core => core.Outputs.Clear());
+        }
+    }
+}
