@@ -34,6 +34,11 @@ internal static class CostTable
             Console.WriteLine($"| a new task in the log: {TaskCosts.LogBytesPerTask(LoggedTasks):N0} bytes | | |");
         }
 
+        foreach (int others in IsSelected("others") ? OtherTasks.Counts : [])
+        {
+            Print($"create a service with one task beside {others:N0} other tasks, until the task has a node", OtherTasks.Measure(others));
+        }
+
         if (IsSelected("bulk"))
         {
             Cost cost = await BulkWrites.MeasureAsync();
