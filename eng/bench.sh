@@ -7,6 +7,10 @@
 #   costs [ROW...]            time and memory of the control plane for each task
 #   managers [SECONDS] [ROW[:CALLERS]...]
 #                             changes on complete managers with network and disk. ROW is three, control, bulk or one (default: all, 5 s for each)
+#   scale [OPTION...] STEP... managers under the load of simulated nodes, for example: scale --nodes 1000 join idle:30 create:10000. With --swarmkit PATH,
+#                             it measures the swarmd of SwarmKit. Without arguments, it shows all options and steps
+#   scale plot CSV... --out DIRECTORY
+#                             draws the results of scale --csv FILE
 #   raft [SECONDS]            the Raft core with three members in one process, and the log on disk (default: 5 s for each row)
 #   converge [RUNS] [NODES] [TASKS]
 #                             the time until an in-process cluster runs all tasks of a service (default: 20 runs, 3 nodes, 300 tasks)
@@ -47,6 +51,14 @@ bench_inproc() { calibrate 1; exec "$scenarios" inproc "$@"; }
 bench_failover() { calibrate 1; exec "$scenarios" failover "$PWD/artifacts/bin/EmbeddedHost/release/EmbeddedHost" "${1:-100}"; }
 bench_docker() { with_engine docker "$@"; }
 bench_waiting_clients() { with_engine waiting-clients "$@"; }
+
+bench_scale() {
+  if [[ $# -gt 0 && $1 != plot && " $* " != *" --swarmd "* && " $* " != *" --swarmkit "* ]]; then
+    build_with_dotnet samples/swarmd
+    set -- --swarmd artifacts/bin/swarmd/release/swarmd "$@"
+  fi
+  build_and_run benchmarks/Agents "$@"
+}
 
 bench_raft() {
   calibrate

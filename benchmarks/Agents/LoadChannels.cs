@@ -1,0 +1,78 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using Grpc.Net.Client;
+using Swarm.Rpc.Tls;
+
+namespace Agents;
+
+/// <summary>Opens TLS connections to managers, and counts their bytes. Thread-safe.</summary>
+internal static class LoadChannels
+{
+    private static long _bytes;
+
+    /// <summary>Gets the bytes that this process has sent and received, with TLS and without TCP headers.</summary>
+    public static long Bytes => Volatile.Read(ref _bytes);
+
+    public static GrpcChannel Open(EndPoint manager, IPAddress? source = null, SslStreamCertificateContext? certificate = null) =>
+        GrpcChannel.ForAddress("https://swarm-manager", new GrpcChannelOptions
+        {
+            DisposeHttpClient = true,
+            MaxReceiveMessageSize = null,
+            HttpHandler = new SocketsHttpHandler
+            {
+                UseProxy = false,
+                UseCookies = false,
+                AllowAutoRedirect = false,
+                ActivityHeadersPropagator = null,
+                PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
+                ConnectCallback = (_, cancel) => ConnectAsync(manager, source, cancel),
+                SslOptions = new SslClientAuthenticationOptions
+                {
+                    // All nodes of a process would share their TLS sessions.
+                    AllowTlsResume = false,
+                    ClientCertificateContext = certificate,
+                    CertificateChainPolicy = TlsMaterial.OfflineChainPolicy(),
+                    RemoteCertificateValidationCallback = static (_, _, _, _) => true,
+                },
+            },
+        });
+
+    private static async ValueTask<Stream> ConnectAsync(EndPoint manager, IPAddress? source, CancellationToken cancel)
+    {
+        var socket = new Socket(manager.AddressFamily, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            if (source is not null)
+            {
+                socket.NoDelay = true;
+                socket.Bind(new IPEndPoint(source, 0));
+            }
+
+            await socket.ConnectAsync(manager, cancel);
+            return new CountedStream(socket);
+        }
+        catch
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
+
+    private sealed class CountedStream(Socket socket) : NetworkStream(socket, ownsSocket: true)
+    {
+        public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            int count = await base.ReadAsync(buffer, cancellationToken);
+            Interlocked.Add(ref _bytes, count);
+            return count;
+        }
+
+        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+        {
+            Interlocked.Add(ref _bytes, buffer.Length);
+            return base.WriteAsync(buffer, cancellationToken);
+        }
+    }
+}

@@ -1,0 +1,104 @@
+// SPDX-License-Identifier: Apache-2.0
+namespace Agents;
+
+/// <summary>The command line.</summary>
+internal sealed class ScaleOptions
+{
+    public const string Usage = """
+        usage: Agents (--swarmd PATH | --swarmkit PATH) [OPTION...] STEP...
+               Agents plot CSV... --out DIRECTORY
+
+        Options:
+          --swarmd PATH     the swarmd of this project
+          --swarmkit PATH   the swarmd of SwarmKit
+          --managers N      the number of managers (default: 1)
+          --nodes N         the number of simulated nodes (default: 1000)
+          --joins N         nodes that request their certificate at the same time (default: 32)
+          --all-states      report each state of a task in its own call. Default: only the last state
+          --network         attach all services to one overlay network
+          --limit SECONDS   the time limit of each step (default: 300)
+          --csv FILE        also append the rows to this file
+          --name NAME       the name of the manager program in the file and in plots
+          --pause           print the process ids of the managers and wait for a line before each step, for profilers
+
+        Steps, and what their p50 and p99 measure:
+          join[:N]          N more nodes join (default: all others). From the first call of a node until it has its assignments
+          idle:SECONDS      nothing happens. The response times of heartbeats
+          latency:N         N services with one task, one after the other. From create until the node receives the task
+          create:N[:KIND]   a service with N tasks. From create until the manager has acknowledged the last state of a task
+                            KIND is wait (default), end, fail (and restart every 5 s) or hang (in STARTING)
+          drain:N           drains N nodes, until their tasks run on other nodes. From the start until a new task runs
+          kill:N            disconnects N nodes. The same as drain, but the time starts when the first node is DOWN
+          kill-leader       kills the leader, until all nodes have sessions and a new task runs. Needs 3 managers
+        """;
+
+    public string Program { get; private set; } = "";
+
+    public bool IsSwarmKit { get; private set; }
+
+    public int Managers { get; private set; } = 1;
+
+    public int Nodes { get; private set; } = 1000;
+
+    public int Joins { get; private set; } = 32;
+
+    public bool AllStates { get; private set; }
+
+    public bool HasNetwork { get; private set; }
+
+    public TimeSpan Limit { get; private set; } = TimeSpan.FromSeconds(300);
+
+    public string? Csv { get; private set; }
+
+    public string Name { get => field ?? (IsSwarmKit ? "SwarmKit" : "Swarm"); private set; }
+
+    public bool Pauses { get; private set; }
+
+    public List<ScaleStep> Steps { get; } = [];
+
+    public static ScaleOptions Parse(string[] args)
+    {
+        var options = new ScaleOptions();
+        var rest = new Queue<string>(args);
+        while (rest.TryDequeue(out string? word))
+        {
+            string Value() => rest.TryDequeue(out string? value) ? value : throw new ScaleException($"{word} needs a value. See --help.");
+            switch (word)
+            {
+                case "--swarmd" or "--swarmkit": (options.Program, options.IsSwarmKit) = (Value(), word == "--swarmkit"); break;
+                case "--managers": options.Managers = Number(Value()); break;
+                case "--nodes": options.Nodes = Number(Value()); break;
+                case "--joins": options.Joins = Number(Value()); break;
+                case "--all-states": options.AllStates = true; break;
+                case "--network": options.HasNetwork = true; break;
+                case "--limit": options.Limit = TimeSpan.FromSeconds(Number(Value())); break;
+                case "--csv": options.Csv = Value(); break;
+                case "--name": options.Name = Value().Replace(',', ' '); break;
+                case "--pause": options.Pauses = true; break;
+                default: options.Steps.Add(ParseStep(word)); break;
+            }
+        }
+
+        return !File.Exists(options.Program) ? throw new ScaleException($"there is no program '{options.Program}'. Set --swarmd or --swarmkit.")
+            : options.Steps is not [{ Name: "join" }, ..] ? throw new ScaleException("the first step must be join. See --help.")
+            : options.Steps.Count(step => step.Name == "kill-leader") * 2 >= options.Managers
+                ? throw new ScaleException("a majority of the managers must remain after kill-leader. Increase --managers.")
+            : options;
+    }
+
+    private static ScaleStep ParseStep(string text) => text.Split(':') switch
+    {
+        ["join" or "kill-leader"] => new(text, text, 0),
+        [("join" or "idle" or "latency" or "create" or "drain" or "kill") and var name, var count] => new(text, name, Number(count)),
+        ["create", var count, ("wait" or "end" or "fail" or "hang") and var kind] => new(text, "create", Number(count), kind),
+        _ => throw new ScaleException($"'{text}' is not an option or a step. See --help."),
+    };
+
+    private static int Number(string text) =>
+        int.TryParse(text, out int number) && number > 0 ? number : throw new ScaleException($"'{text}' is not a number above 0. See --help.");
+}
+
+internal sealed record ScaleStep(string Text, string Name, int Count, string Kind = "wait");
+
+/// <summary>An error that ends the program with one message.</summary>
+internal sealed class ScaleException(string message) : Exception(message);
