@@ -15,7 +15,7 @@ internal static class LoadChannels
     /// <summary>Gets the bytes that this process has sent and received, with TLS and without TCP headers.</summary>
     public static long Bytes => Volatile.Read(ref _bytes);
 
-    public static GrpcChannel Open(EndPoint manager, IPAddress? source = null, SslStreamCertificateContext? certificate = null) =>
+    public static GrpcChannel Open(EndPoint manager, IPAddress? source = null, SslStreamCertificateContext? certificate = null, Action? onConnected = null) =>
         GrpcChannel.ForAddress("https://swarm-manager", new GrpcChannelOptions
         {
             DisposeHttpClient = true,
@@ -28,6 +28,11 @@ internal static class LoadChannels
                 ActivityHeadersPropagator = null,
                 PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan,
                 ConnectCallback = (_, cancel) => ConnectAsync(manager, source, cancel),
+                PlaintextStreamFilter = (context, _) =>
+                {
+                    onConnected?.Invoke();
+                    return ValueTask.FromResult(context.PlaintextStream);
+                },
                 SslOptions = new SslClientAuthenticationOptions
                 {
                     // All nodes of a process would share their TLS sessions.

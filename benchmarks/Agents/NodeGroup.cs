@@ -33,7 +33,8 @@ internal sealed class NodeGroup(GroupSettings settings)
 
     public NodeTLSInfo Tls { get; } = NodeTLSInfo.Parser.ParseFrom(settings.Tls);
 
-    public SemaphoreSlim Joins { get; } = new(settings.Joins);
+    /// <summary>Gets the limit for nodes that join or connect. A node has a slot until the TLS handshake of its session has ended.</summary>
+    public SemaphoreSlim Slots { get; } = new(settings.Joins);
 
     /// <summary>Gets the start of the step. All processes of a machine have the same <see cref="Stopwatch"/> clock.</summary>
     public long StepStart { get; private set; }

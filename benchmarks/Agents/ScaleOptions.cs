@@ -13,7 +13,7 @@ internal sealed class ScaleOptions
           --swarmkit PATH   the swarmd of SwarmKit
           --managers N      the number of managers (default: 1)
           --nodes N         the number of simulated nodes (default: 1000)
-          --joins N         nodes that request their certificate at the same time (default: 32)
+          --joins N         nodes that join or connect at the same time (default: 32)
           --all-states      report each state of a task in its own call. Default: only the last state
           --network         attach all services to one overlay network
           --limit SECONDS   the time limit of each step (default: 300)

@@ -32,6 +32,7 @@ internal sealed class ThinNode : IDisposable
     private string _sessionId = "";
     private long _joinStart;
     private long _openSince;
+    private int _hasSlot;
     private bool _hasJoined;
 
     public ThinNode(int number, NodeGroup group)
@@ -63,6 +64,9 @@ internal sealed class ThinNode : IDisposable
         SslStreamCertificateContext? certificate = null;
         for (double backoff = 0; !IsKilled;)
         {
+            // Real nodes have their own processors. Here, too many handshakes at the same time would all exceed their time limit.
+            await _group.Slots.WaitAsync();
+            _hasSlot = 1;
             try
             {
                 certificate ??= await JoinAsync();
@@ -82,6 +86,7 @@ internal sealed class ThinNode : IDisposable
                 backoff = Math.Min(0.1 + (hasWorked ? 0 : 2 * backoff), MaxBackoffSeconds);
             }
 
+            ReleaseSlot();
             _openSince = 0;
             await Task.Delay(TimeSpan.FromSeconds(backoff * Random.Shared.NextDouble()));
         }
@@ -115,6 +120,14 @@ internal sealed class ThinNode : IDisposable
         }
     }
 
+    private void ReleaseSlot()
+    {
+        if (Interlocked.Exchange(ref _hasSlot, 0) == 1)
+        {
+            _group.Slots.Release();
+        }
+    }
+
     private IPEndPoint PickManager(string except)
     {
         string[] others = _managers.Length > 1 ? [.. _managers.Where(manager => manager != except)] : _managers;
@@ -123,45 +136,37 @@ internal sealed class ThinNode : IDisposable
 
     private async Task<SslStreamCertificateContext> JoinAsync()
     {
-        await _group.Joins.WaitAsync();
-        try
+        _joinStart = _joinStart == 0 ? Stopwatch.GetTimestamp() : _joinStart;
+        var limit = new CallOptions(deadline: DateTime.UtcNow + JoinLimit);
+        IPEndPoint manager = PickManager(_manager);
+
+        // A real node cannot verify the manager before it has the root. So it sends its token over a second connection.
+        using (GrpcChannel first = LoadChannels.Open(manager, _address))
         {
-            _joinStart = _joinStart == 0 ? Stopwatch.GetTimestamp() : _joinStart;
-            var limit = new CallOptions(deadline: DateTime.UtcNow + JoinLimit);
-            IPEndPoint manager = PickManager(_manager);
-
-            // A real node cannot verify the manager before it has the root. So it sends its token over a second connection.
-            using (GrpcChannel first = LoadChannels.Open(manager, _address))
-            {
-                await new CA.CAClient(first).GetRootCACertificateAsync(new GetRootCACertificateRequest(), limit);
-            }
-
-            using GrpcChannel channel = LoadChannels.Open(manager, _address);
-            var authority = new NodeCA.NodeCAClient(channel);
-            var issued = await authority.IssueNodeCertificateAsync(new() { Csr = _signingRequest, Token = _group.Settings.Token }, limit);
-            NodeCertificateStatusResponse response;
-            do
-            {
-                response = await authority.NodeCertificateStatusAsync(new() { NodeId = issued.NodeId }, limit);
-            }
-            while (response.Status.State == IssuanceStatus.Types.State.Pending);
-
-            using var leaf = X509Certificate2.CreateFromPem(response.Certificate.Certificate_.ToStringUtf8());
-            _manager = "";
-
-            // With its own list of roots, .NET does not search the roots of the machine.
-            return SslStreamCertificateContext.Create(leaf.CopyWithPrivateKey(_key), null, offline: true, SslCertificateTrust.CreateForX509Collection([]));
+            await new CA.CAClient(first).GetRootCACertificateAsync(new GetRootCACertificateRequest(), limit);
         }
-        finally
+
+        using GrpcChannel channel = LoadChannels.Open(manager, _address);
+        var authority = new NodeCA.NodeCAClient(channel);
+        var issued = await authority.IssueNodeCertificateAsync(new() { Csr = _signingRequest, Token = _group.Settings.Token }, limit);
+        NodeCertificateStatusResponse response;
+        do
         {
-            _group.Joins.Release();
+            response = await authority.NodeCertificateStatusAsync(new() { NodeId = issued.NodeId }, limit);
         }
+        while (response.Status.State == IssuanceStatus.Types.State.Pending);
+
+        using var leaf = X509Certificate2.CreateFromPem(response.Certificate.Certificate_.ToStringUtf8());
+        _manager = "";
+
+        // With its own list of roots, .NET does not search the roots of the machine.
+        return SslStreamCertificateContext.Create(leaf.CopyWithPrivateKey(_key), null, offline: true, SslCertificateTrust.CreateForX509Collection([]));
     }
 
     private async Task HoldSessionAsync(SslStreamCertificateContext certificate)
     {
         // Disposing the channel ends all its calls.
-        using GrpcChannel channel = LoadChannels.Open(PickManager(_manager), _address, certificate);
+        using GrpcChannel channel = LoadChannels.Open(PickManager(_manager), _address, certificate, ReleaseSlot);
         using var closed = CancellationTokenSource.CreateLinkedTokenSource(_killed.Token);
         var dispatcher = new Dispatcher.DispatcherClient(channel);
         var session = dispatcher.Session(new SessionRequest { Description = Describe(), SessionId = _sessionId }).ResponseStream;
