@@ -56,8 +56,16 @@ internal sealed class TlsMaterial
     public static TlsMaterial Of(IPeerCredentials credentials) =>
         Opened.GetValue(credentials, static c => new TlsMaterial(c, OperatingSystem.IsWindows()));
 
-    public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) =>
-        OpenedRoots.GetValue(pem, static p => PemCertificates.Read(p, "root certificate"));
+    public static IReadOnlyList<X509Certificate2> OpenRoots(ByteString pem) => OpenedRoots.GetValue(pem, static p =>
+    {
+        IReadOnlyList<X509Certificate2> roots = PemCertificates.Read(p, "root certificate");
+        foreach (X509Certificate2 root in roots)
+        {
+            CertificateSignature.KeepKey(root);
+        }
+
+        return roots;
+    });
 
     /// <summary>
     /// Creates a policy with which the platform builds a short chain and does not use the network. The result of the platform's validation

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Formats.Asn1;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
@@ -12,6 +13,24 @@ namespace Swarm.Security;
 internal static class CertificateSignature
 {
     private const int MinRsaBits = 2048;
+
+    private static readonly ConditionalWeakTable<X509Certificate2, ECDsa> KeptKeys = [];
+
+    /// <summary>Keeps the key of a root that verifies many certificates. Reading the key takes longer than verifying a signature.</summary>
+    public static void KeepKey(X509Certificate2 root)
+    {
+        try
+        {
+            if (root.GetECDsaPublicKey() is { } key)
+            {
+                KeptKeys.AddOrUpdate(root, key);
+            }
+        }
+        catch (Exception e) when (e is CryptographicException or NotSupportedException)
+        {
+            // Verify rejects all signatures of this root. Other roots can still be valid.
+        }
+    }
 
     public static bool Verify(X509Certificate2 child, X509Certificate2 issuer)
     {
@@ -44,6 +63,14 @@ internal static class CertificateSignature
 
     private static bool VerifyEcdsa(X509Certificate2 issuer, ReadOnlySpan<byte> signed, byte[] signature, HashAlgorithmName hash)
     {
+        if (KeptKeys.TryGetValue(issuer, out ECDsa? kept))
+        {
+            lock (kept)
+            {
+                return kept.VerifyData(signed, signature, hash, DSASignatureFormat.Rfc3279DerSequence);
+            }
+        }
+
         using ECDsa? key = issuer.GetECDsaPublicKey();
         return key is not null && key.VerifyData(signed, signature, hash, DSASignatureFormat.Rfc3279DerSequence);
     }

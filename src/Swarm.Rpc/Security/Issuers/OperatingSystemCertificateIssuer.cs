@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Formats.Asn1;
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -15,13 +17,22 @@ namespace Swarm.Security;
 public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 {
     private const string AuthorityKeyIdentifier = "2.5.29.35";
+    private const string EllipticKey = "1.2.840.10045.2.1";
     private const int RootYears = 20;
     private const int SerialBytes = 16;
     private const int MaxRequestSize = 16 * 1024;
     private const int MinRsaBits = 2048;
+    private const int FirstGeneralizedYear = 2050;
 
-    /// <summary>Gets the shared instance. It has no state.</summary>
+    // OpenSSL 3.0 needs much longer to read a key or a certificate than to sign. So each root and each request is read only once.
+    private static readonly ConditionalWeakTable<CertificateKeyPair, OpenedRoot> OpenedRoots = [];
+    private static readonly ConditionalWeakTable<ByteString, PublicKey> CheckedRequests = [];
+
+    /// <summary>Gets the shared instance.</summary>
     public static OperatingSystemCertificateIssuer Instance { get; } = new();
+
+    // The object identifier 1.2.840.10045.3.1.7 in DER.
+    private static ReadOnlySpan<byte> CurveP256 => [0x06, 0x08, 0x2a, 0x86, 0x48, 0xce, 0x3d, 0x03, 0x01, 0x07];
 
     internal override CertificateKeyPair CreateRoot(DateTimeOffset now)
     {
@@ -45,25 +56,23 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return new CertificateKeyPair(ToPem(request.CreateSigningRequestPem()), ToPem(key.ExportPkcs8PrivateKeyPem()));
     }
 
-    internal override void CheckRequest(ByteString requestPem) => _ = OpenRequest(requestPem);
+    internal override void CheckRequest(ByteString requestPem) => CheckedRequests.AddOrUpdate(requestPem, OpenRequest(requestPem).PublicKey);
 
     internal override ByteString Issue(
         CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
     {
-        PublicKey key = OpenRequest(requestPem).PublicKey;
-        using X509Certificate2 issuer = PemCertificates.Read(root.CertificatePem, "root certificate")[0];
+        PublicKey key = CheckedRequests.Remove(requestPem, out PublicKey? known) ? known : OpenRequest(requestPem).PublicKey;
+        OpenedRoot issuer = OpenedRoots.GetValue(root, OpenRoot);
         var certificate = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
-        AddExtensions(certificate, issuer, subject.ServerNames);
+        lock (issuer)
+        {
+            AddExtensions(certificate, issuer.Certificate, subject.ServerNames);
 
-        // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the root
-        // has expired.
-        DateTimeOffset rootEnd = issuer.NotAfter.ToUniversalTime();
-        using AsymmetricAlgorithm signer = OpenKey(root.KeyPem);
-        using X509Certificate2 signed = certificate.Create(
-            issuer.SubjectName, Generator(signer), WholeSeconds(notBefore), WholeSeconds(notAfter < rootEnd ? notAfter : rootEnd), NewSerial());
-        return CertificateSignature.Verify(signed, issuer)
-            ? ToPem(signed.ExportCertificatePem())
-            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+            // End the validity with the validity of the root. Otherwise, peers reject the certificate with a less clear message after the
+            // root has expired.
+            DateTimeOffset rootEnd = issuer.Certificate.NotAfter.ToUniversalTime();
+            return ToPem(PemEncoding.WriteString("CERTIFICATE", Sign(certificate, issuer, notBefore, notAfter < rootEnd ? notAfter : rootEnd)));
+        }
     }
 
     internal override NodeCertificateInfo Read(ByteString certificatePem, ByteString rootPem)
@@ -186,6 +195,92 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
             issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo()));
     }
 
+    private static OpenedRoot OpenRoot(CertificateKeyPair root)
+    {
+        var opened = new OpenedRoot(PemCertificates.Read(root.CertificatePem, "root certificate")[0], Generator(OpenKey(root.KeyPem)));
+
+        // One signature shows that peers will accept all signatures of this key.
+        var probe = new CertificateRequest(opened.Certificate.SubjectName, opened.Signer.PublicKey, HashAlgorithmName.SHA256);
+        using X509Certificate2 signed = probe.Create(
+            probe.SubjectName, opened.Signer, DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch, NewSerial());
+        return CertificateSignature.Verify(signed, opened.Certificate)
+            ? opened
+            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+    }
+
+    // Encodes a certificate (RFC 5280 §4.1). CertificateRequest.Create gives the same bytes, but it also loads them, which is slow.
+    private static byte[] Sign(CertificateRequest request, OpenedRoot issuer, DateTimeOffset notBefore, DateTimeOffset notAfter)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(notAfter, WholeSeconds(notBefore));
+        byte[] algorithm = issuer.Signer.GetSignatureAlgorithmIdentifier(request.HashAlgorithm);
+        var writer = new AsnWriter(AsnEncodingRules.DER);
+        using (writer.PushSequence())
+        {
+            using (writer.PushSequence(new Asn1Tag(TagClass.ContextSpecific, 0)))
+            {
+                // This number means version 3.
+                writer.WriteInteger(2);
+            }
+
+            writer.WriteIntegerUnsigned(NewSerial());
+            writer.WriteEncodedValue(algorithm);
+            writer.WriteEncodedValue(issuer.Certificate.SubjectName.RawData);
+            using (writer.PushSequence())
+            {
+                WriteTime(writer, notBefore);
+                WriteTime(writer, notAfter);
+            }
+
+            writer.WriteEncodedValue(request.SubjectName.RawData);
+            writer.WriteEncodedValue(request.PublicKey.ExportSubjectPublicKeyInfo());
+            using (writer.PushSequence(new Asn1Tag(TagClass.ContextSpecific, 3)))
+            using (writer.PushSequence())
+            {
+                foreach (X509Extension extension in request.CertificateExtensions)
+                {
+                    WriteExtension(writer, extension);
+                }
+            }
+        }
+
+        byte[] content = writer.Encode();
+        writer.Reset();
+        using (writer.PushSequence())
+        {
+            writer.WriteEncodedValue(content);
+            writer.WriteEncodedValue(algorithm);
+            writer.WriteBitString(issuer.Signer.SignData(content, request.HashAlgorithm));
+        }
+
+        return writer.Encode();
+    }
+
+    private static void WriteTime(AsnWriter writer, DateTimeOffset time)
+    {
+        if (time.UtcDateTime.Year < FirstGeneralizedYear)
+        {
+            writer.WriteUtcTime(time);
+        }
+        else
+        {
+            writer.WriteGeneralizedTime(time, omitFractionalSeconds: true);
+        }
+    }
+
+    private static void WriteExtension(AsnWriter writer, X509Extension extension)
+    {
+        using (writer.PushSequence())
+        {
+            writer.WriteObjectIdentifier(extension.Oid!.Value!);
+            if (extension.Critical)
+            {
+                writer.WriteBoolean(true);
+            }
+
+            writer.WriteOctetString(extension.RawData);
+        }
+    }
+
     // A certificate without server names can be used only as a client certificate.
     private static void AddExtensions(CertificateRequest certificate, X509Certificate2 issuer, string[] serverNames)
     {
@@ -237,6 +332,12 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
 
     private static void CheckStrength(PublicKey key)
     {
+        // The check of the signature has already shown that the key is valid. For the usual curve, its name is sufficient.
+        if (key.Oid.Value == EllipticKey && key.EncodedParameters?.RawData is { } curve && CurveP256.SequenceEqual(curve))
+        {
+            return;
+        }
+
         using ECDsa? elliptic = key.GetECDsaPublicKey();
         using RSA? rsa = key.GetRSAPublicKey();
         if (elliptic is not { KeySize: >= 256 } && rsa is not { KeySize: >= MinRsaBits })
@@ -311,4 +412,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         throw new SwarmException(
             SwarmErrorCode.InvalidArgument, "this must be exactly one certificate, and it must be allowed to sign other certificates");
     }
+
+    // Lock this object to use it: certificates and keys of .NET are not thread-safe.
+    private sealed record OpenedRoot(X509Certificate2 Certificate, X509SignatureGenerator Signer);
 }

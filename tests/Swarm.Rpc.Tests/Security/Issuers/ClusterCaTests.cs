@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 using System.Diagnostics;
+using System.Formats.Asn1;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Google.Protobuf;
@@ -83,6 +84,65 @@ public class ClusterCaTests
     {
         NodeCredentials credentials = _ca.IssueCredentials("n", NodeRole.Worker, "c", TimeSpan.FromDays(90), TestTime.Now.AddYears(20).AddDays(-1));
         Assert.Equal(TestTime.Now.AddYears(20), credentials.NotAfter);
+    }
+
+    // From the year 2050, times have another encoding.
+    [Theory]
+    [InlineData(2030, false)]
+    [InlineData(2049, true)]
+    public void Issue_Certificate_HasTheBytesThatDotNetEncodes(int year, bool isRsa)
+    {
+        var from = new DateTimeOffset(year, 12, 31, 1, 2, 3, 456, TimeSpan.FromHours(2));
+        using AsymmetricAlgorithm key = isRsa ? RSA.Create(2048) : ECDsa.Create(ECCurve.NamedCurves.nistP384);
+        X509SignatureGenerator signer = key is RSA rsa
+            ? X509SignatureGenerator.CreateForRSA(rsa, RSASignaturePadding.Pkcs1)
+            : X509SignatureGenerator.CreateForECDsa((ECDsa)key);
+        var name = new X500DistinguishedName("CN=root");
+        using X509Certificate2 root = new CertificateRequest(name, signer.PublicKey, HashAlgorithmName.SHA256)
+            .Create(name, signer, from, from.AddYears(1), [1]);
+        var pair = new CertificateKeyPair(
+            ByteString.CopyFromUtf8(root.ExportCertificatePem()), ByteString.CopyFromUtf8(key.ExportPkcs8PrivateKeyPem()));
+        var subject = new CertificateSubject("c", SwarmRoleNames.Worker, "n");
+        ByteString request = Issuer.CreateRequest().CertificatePem;
+        Issuer.CheckRequest(request);
+
+        using X509Certificate2 issued = PemCertificates.Read(Issuer.Issue(pair, request, subject, from, from.AddDays(2)))[0];
+
+        PublicKey requested = CertificateRequest.LoadSigningRequestPem(request.ToStringUtf8(), HashAlgorithmName.SHA256).PublicKey;
+        var same = new CertificateRequest(subject.Encode(), requested, HashAlgorithmName.SHA256);
+        issued.Extensions.ToList().ForEach(same.CertificateExtensions.Add);
+        using X509Certificate2 expected = same.Create(name, signer, from, from.AddDays(2), issued.SerialNumberBytes.Span);
+        static byte[] Signed(X509Certificate2 c) => new AsnReader(c.RawData, AsnEncodingRules.DER).ReadSequence().ReadEncodedValue().ToArray();
+        Assert.Equal(Signed(expected), Signed(issued));
+        Assert.True(CertificateSignature.Verify(issued, root));
+    }
+
+    [Fact]
+    public void Issue_KeyOfAnotherRoot_IsRejected()
+    {
+        var pair = new CertificateKeyPair(_ca.CertificatePem, Issuer.CreateRequest().KeyPem);
+        var e = Assert.Throws<SwarmException>(() => Issuer.Issue(
+            pair, Issuer.CreateRequest().CertificatePem, new CertificateSubject("c", SwarmRoleNames.Worker, "n"), TestTime.Now, TestTime.Now));
+        Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
+    }
+
+    [Fact]
+    public void IssueNodeCertificate_RequestThatFailedItsCheck_IsRejected()
+    {
+        byte[] der = PemBytes(Issuer.CreateRequest().CertificatePem);
+        der[^1] ^= 1;
+        ByteString request = ToPem(der);
+        Assert.Throws<SwarmException>(() => Issuer.CheckRequest(request));
+        Assert.Throws<SwarmException>(() => _ca.IssueNodeCertificate(request, "n", NodeRole.Worker, "c", TimeSpan.FromDays(1), TestTime.Now));
+    }
+
+    [Fact]
+    public void CheckRequest_SmallCurve_IsRejected()
+    {
+        using var weak = ECDsa.Create(ECCurve.CreateFromValue("1.3.132.0.33"));
+        var request = new CertificateRequest("CN=x", weak, HashAlgorithmName.SHA256);
+        var e = Assert.Throws<SwarmException>(() => Issuer.CheckRequest(ByteString.CopyFromUtf8(request.CreateSigningRequestPem())));
+        Assert.Contains("at least 256 bits", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]
