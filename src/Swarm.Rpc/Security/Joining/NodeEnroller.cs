@@ -55,6 +55,7 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     private async Task<NodeCredentials> RunAsync(
         JoinMachine machine, Func<string> pick, NodeCredentialsSource? current, CancellationToken cancellationToken)
     {
+        await using var authority = new AuthorityConnection(transport, current);
         JoinStep step = machine.Start();
         while (true)
         {
@@ -69,28 +70,31 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
                     step = machine.Next(new JoinOutcome.PauseOver(), time.GetUtcNow());
                     break;
                 default:
-                    step = machine.Next(await CallAsync(step, pick(), current, cancellationToken), time.GetUtcNow());
+                    step = machine.Next(await CallAsync(step, pick(), authority, cancellationToken), time.GetUtcNow());
                     break;
             }
         }
     }
 
     private async Task<JoinOutcome> CallAsync(
-        JoinStep step, string address, NodeCredentialsSource? current, CancellationToken cancellationToken)
+        JoinStep step, string address, AuthorityConnection authority, CancellationToken cancellationToken)
     {
         try
         {
             return step switch
             {
                 JoinStep.FetchRoot fetch => await FetchRootAsync(fetch, address, cancellationToken),
-                JoinStep.RequestCertificate request => await RequestAsync(request, address, current, cancellationToken),
-                JoinStep.PollStatus poll => await PollAsync(poll, address, current, cancellationToken),
+                JoinStep.RequestCertificate request => await RequestAsync(request, address, authority, cancellationToken),
+                JoinStep.PollStatus poll => await PollAsync(poll, address, authority, cancellationToken),
                 _ => throw new InvalidOperationException($"step {step} is not a call"),
             };
         }
         catch (RpcException e)
         {
             cancellationToken.ThrowIfCancellationRequested();
+
+            // The connection can be the cause, so the next attempt opens a new connection.
+            await authority.DisposeAsync();
             SwarmException error = Explain(e, address);
             RpcLog.EnrolStepFailed(_logger, Describe(step), address, error.Message);
             return new JoinOutcome.CallFailed(error);
@@ -127,27 +131,49 @@ public sealed class NodeEnroller(IRpcTransport transport, CertificateIssuer issu
     }
 
     private async Task<JoinOutcome> RequestAsync(
-        JoinStep.RequestCertificate step, string address, NodeCredentialsSource? current, CancellationToken cancellationToken)
+        JoinStep.RequestCertificate step, string address, AuthorityConnection authority, CancellationToken cancellationToken)
     {
-        await using IRpcConnection connection = Connect(step.RootPem, address, current);
-        IssueNodeCertificateResponse response = await new NodeCA.NodeCAClient(connection.Invoker)
-            .IssueNodeCertificateAsync(step.Request, Options(step.Timeout, cancellationToken));
+        NodeCA.NodeCAClient client = await authority.OpenAsync(step.RootPem, address);
+        IssueNodeCertificateResponse response = await client.IssueNodeCertificateAsync(step.Request, Options(step.Timeout, cancellationToken));
         return new JoinOutcome.Requested(response.NodeId);
     }
 
     private async Task<JoinOutcome> PollAsync(
-        JoinStep.PollStatus step, string address, NodeCredentialsSource? current, CancellationToken cancellationToken)
+        JoinStep.PollStatus step, string address, AuthorityConnection authority, CancellationToken cancellationToken)
     {
-        await using IRpcConnection connection = Connect(step.RootPem, address, current);
-        NodeCertificateStatusResponse response = await new NodeCA.NodeCAClient(connection.Invoker)
-            .NodeCertificateStatusAsync(step.Request, Options(step.Timeout, cancellationToken));
-        return new JoinOutcome.StatusReceived(response);
+        NodeCA.NodeCAClient client = await authority.OpenAsync(step.RootPem, address);
+        return new JoinOutcome.StatusReceived(await client.NodeCertificateStatusAsync(step.Request, Options(step.Timeout, cancellationToken)));
     }
-
-    private IRpcConnection Connect(Google.Protobuf.ByteString root, string address, NodeCredentialsSource? current) => transport
-        .CreateConnector(current is null ? RpcTrust.RootOnly(root) : RpcTrust.Mutual(current))
-        .Connect(address, SwarmRoleNames.CertificateAuthority);
 
     private CallOptions Options(TimeSpan timeout, CancellationToken cancellationToken) =>
         new(deadline: time.GetUtcNow().UtcDateTime + timeout, cancellationToken: cancellationToken);
+
+    // Calls to the same manager share a connection, because a TLS handshake costs the manager more than the certificate.
+    // The root does not change during one join.
+    private sealed class AuthorityConnection(IRpcTransport transport, NodeCredentialsSource? current) : IAsyncDisposable
+    {
+        private IRpcConnection? _connection;
+        private string _address = "";
+
+        public async ValueTask<NodeCA.NodeCAClient> OpenAsync(Google.Protobuf.ByteString root, string address)
+        {
+            if (address != _address)
+            {
+                await DisposeAsync();
+                _address = address;
+            }
+
+            _connection ??= transport
+                .CreateConnector(current is null ? RpcTrust.RootOnly(root) : RpcTrust.Mutual(current))
+                .Connect(address, SwarmRoleNames.CertificateAuthority);
+            return new NodeCA.NodeCAClient(_connection.Invoker);
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            IRpcConnection? closed = _connection;
+            _connection = null;
+            return closed?.DisposeAsync() ?? ValueTask.CompletedTask;
+        }
+    }
 }

@@ -31,6 +31,22 @@ public class NodeEnrollerTests
         Assert.Equal([CallerRole.None], _service.Callers.Distinct());
     }
 
+    [Theory]
+    [InlineData(false, 2)]
+    [InlineData(true, 3)]
+    public void Join_RequestAndStatus_ShareAConnectionUnlessACallFails(bool fails, int connections)
+    {
+        Listen();
+        _service.FailsOnce = fails;
+        var transport = new CountingTransport(_net.ClientHost);
+        Task<NodeCredentials> join = _net.Run(() => new NodeEnroller(transport, _net.Issuer, _net.Clock)
+            .JoinAsync(() => TestNetwork.Address, new JoinOptions { Token = _token }, CancellationToken.None));
+        _net.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.True(join.IsCompletedSuccessfully);
+        Assert.Equal(connections, transport.Connectors);
+    }
+
     [Fact]
     public void Join_TokenOfAnotherCluster_FailsWithoutSendingIt()
     {
@@ -117,17 +133,36 @@ public class NodeEnrollerTests
     private Task<NodeCredentials> JoinAsync(JoinToken token) =>
         Enroller().JoinAsync(() => TestNetwork.Address, new JoinOptions { Token = token }, CancellationToken.None);
 
+    private sealed class CountingTransport(IRpcTransport inner) : IRpcTransport
+    {
+        public int Connectors { get; private set; }
+
+        public IRpcConnector CreateConnector(RpcTrust trust)
+        {
+            Connectors++;
+            return inner.CreateConnector(trust);
+        }
+    }
+
     private sealed class SmallCa(TestNetwork net, JoinToken token) : CA.CABase
     {
         private readonly Dictionary<string, Certificate> _issued = [];
 
         public List<CallerRole> Callers { get; } = [];
 
+        public bool FailsOnce { get; set; }
+
         public override Task<GetRootCACertificateResponse> GetRootCACertificate(GetRootCACertificateRequest request, ServerCallContext context) =>
             Task.FromResult(new GetRootCACertificateResponse { Certificate = net.Ca.CertificatePem });
 
         public IssueNodeCertificateResponse Issue(IssueNodeCertificateRequest request, ICallerIdentity caller)
         {
+            if (FailsOnce)
+            {
+                FailsOnce = false;
+                throw new SwarmException(SwarmErrorCode.Unavailable, "not now");
+            }
+
             Callers.Add(caller.Role);
             string id = caller.Role != CallerRole.None ? caller.NodeId
                 : JoinToken.FixedTimeEquals(token.Text, request.Token) ? "new-node"
