@@ -16,7 +16,8 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 {
     private readonly TimerQueue<string> _retries = new();
     private readonly TimerQueue<long> _waitLimits = new();
-    private readonly InsertionOrderSet<string> _unsigned = new();
+    private readonly Queue<string> _unsigned = new();
+    private readonly HashSet<string> _queued = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private readonly SortedDictionary<long, string> _waiters = [];
     private readonly Dictionary<string, List<long>> _waitersByNode = new(StringComparer.Ordinal);
@@ -42,7 +43,8 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
     public void StopLeading()
     {
         _isLeader = false;
-        _unsigned.RemoveWhere(_ => true);
+        _unsigned.Clear();
+        _queued.Clear();
         _inProgress.Clear();
     }
 
@@ -206,9 +208,9 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 
     private void UpdateNode(Node node)
     {
-        if (_isLeader && CertificateWrites.NeedsSignature(node))
+        if (_isLeader && CertificateWrites.NeedsSignature(node) && _queued.Add(node.Id))
         {
-            _unsigned.Add(node.Id);
+            _unsigned.Enqueue(node.Id);
         }
 
         if (CertificateWrites.IsFinal(node))
@@ -231,35 +233,24 @@ internal sealed class CaCore(CaOptions options) : IReactorCore
 
     private void SignMore()
     {
-        if (!_isLeader || _view!.All<Cluster>().FirstOrDefault() is not { } cluster)
+        if (_unsigned.Count == 0 || _inProgress.Count >= options.MaxSignaturesInFlight
+            || _view!.All<Cluster>().FirstOrDefault() is not { } cluster)
         {
             return;
         }
 
         ByteString crossCertificates = FormerRoots.Read(_view);
-        _unsigned.RemoveWhere(nodeId =>
+        while (_inProgress.Count < options.MaxSignaturesInFlight && _unsigned.TryDequeue(out string? nodeId))
         {
-            if (_inProgress.Contains(nodeId))
-            {
-                // A write for this node is in progress. OnPosted checks the node again.
-                return true;
-            }
+            _queued.Remove(nodeId);
 
-            if (_view.Get<Node>(nodeId) is not { } node || !CertificateWrites.NeedsSignature(node))
+            // If a write for this node is in progress, OnPosted checks the node again.
+            if (_view.Get<Node>(nodeId) is { } node && CertificateWrites.NeedsSignature(node) && _inProgress.Add(nodeId))
             {
-                return true;
+                _retries.Cancel(nodeId);
+                Outputs.Add(new CaOutput.Sign(nodeId, node.Certificate.Csr, node.Certificate.Role, cluster, crossCertificates));
             }
-
-            if (_inProgress.Count >= options.MaxSignaturesInFlight)
-            {
-                return false;
-            }
-
-            _inProgress.Add(nodeId);
-            _retries.Cancel(nodeId);
-            Outputs.Add(new CaOutput.Sign(nodeId, node.Certificate.Csr, node.Certificate.Role, cluster, crossCertificates));
-            return true;
-        });
+        }
     }
 }
 

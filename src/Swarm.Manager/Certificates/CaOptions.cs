@@ -4,8 +4,8 @@ namespace Swarm.Manager;
 /// <summary>Options for the certificate service.</summary>
 internal sealed class CaOptions
 {
-    /// <summary>The maximum number of certificates that are being signed or stored at the same time. Minimum: 1. Default: 16.</summary>
-    public int MaxSignaturesInFlight { get; set; } = 16;
+    /// <summary>The maximum number of certificates that are being signed or stored at the same time. Minimum: 1. Default: 64.</summary>
+    public int MaxSignaturesInFlight { get; set; } = 64;
 
     /// <summary>
     /// The maximum number of calls that can wait for a certificate at the same time. More calls are rejected. Minimum: 1. Default: 10,000.

@@ -1,8 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
+using Swarm.Store;
 using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Ca;
@@ -76,6 +78,28 @@ public sealed class CaCoreTests
         }
 
         Assert.All(_state.View.All<Node>(), node => Assert.Equal(Issuance.Issued, node.Certificate.Status.State));
+    }
+
+    [Fact]
+    public void ManyNodes_OneCertificateIsStored_OtherWaitingNodesAreNotRead()
+    {
+        Lead();
+        for (int i = 0; i < 100; i++)
+        {
+            Ask("n" + i, "csr");
+        }
+
+        Signed(_signs[0], "certificate");
+        _state.Apply(_posts[0].Write.Apply);
+        IStoreReader view = DispatchProxy.Create<IStoreReader, CountingReader>();
+        var counter = (CountingReader)view;
+        counter.Inner = _state.View;
+        _core.OnChanges(view, _state.TakeChanges(), _state.Now);
+        _core.OnPosted(_posts[0].Write, null, _state.Now);
+        Take();
+
+        Assert.Equal(3, _signs.Count);
+        Assert.InRange(counter.Calls, 1, 5);
     }
 
     [Fact]
@@ -255,6 +279,21 @@ public sealed class CaCoreTests
                 case CaOutput.Post post: _posts.Add(post); break;
                 case ReactorOutput.Respond answer: _answers.Add(answer.Request, answer); break;
             }
+        }
+    }
+
+#pragma warning disable CA1852 // DispatchProxy derives from this class.
+    private class CountingReader : DispatchProxy
+#pragma warning restore CA1852
+    {
+        public IStoreReader? Inner { get; set; }
+
+        public int Calls { get; private set; }
+
+        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
+        {
+            Calls++;
+            return targetMethod!.Invoke(Inner, args);
         }
     }
 }

@@ -34,6 +34,20 @@ public sealed class SwarmManagerTests
     }
 
     [Fact]
+    public void Join_ManyNodesAtOnce_ShareLogEntries()
+    {
+        var world = new ManagerWorld();
+        ulong before = world.State.Index;
+        FakeNode[] nodes = [.. Enumerable.Range(0, 200).Select(_ => world.AddNode())];
+
+        Task[] joins = [.. nodes.Select(node => node.Mailbox.RunAsync(() => node.JoinAsync(world.Bootstrap.WorkerToken.Text)))];
+        world.Until(() => joins.All(join => join.IsCompletedSuccessfully));
+
+        // Each join has two writes: the request and the certificate.
+        Assert.InRange(world.State.Index - before, 2ul, 40ul);
+    }
+
+    [Fact]
     public void ListNodes_Manager_IsShownAsReachableLeaderAndWorkersAreNot()
     {
         var world = new ManagerWorld();
