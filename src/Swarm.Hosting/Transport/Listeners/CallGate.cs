@@ -22,7 +22,7 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
     // A gRPC message starts with a byte for its compression and 4 bytes for its size.
     private const int PrefixSize = 5;
 
-    public async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    public Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
         PeerIdentity peer = context.Features.GetRequiredFeature<PeerIdentity>();
         AnonymousCalls calls = context.Features.GetRequiredFeature<AnonymousCalls>();
@@ -34,17 +34,21 @@ internal sealed class CallGate(CallerAuthorizer authorizer, AnonymousCallerLimit
                 OnRejected(calls);
             }
 
-            return;
+            return Task.CompletedTask;
         }
 
         if (role != CallerRole.None)
         {
             // Nodes have streams that stay open for days without messages.
             context.Features.GetRequiredFeature<IHttpMinRequestBodyDataRateFeature>().MinDataRate = null;
-            await next(context);
-            return;
+            return next(context);
         }
 
+        return LimitAsync(context, next, calls);
+    }
+
+    private async Task LimitAsync(HttpContext context, RequestDelegate next, AnonymousCalls calls)
+    {
         try
         {
             if (Interlocked.Increment(ref calls.Open) > limits.MaxCallsPerConnection)

@@ -31,15 +31,14 @@ internal static class GrpcMetrics
     private static readonly Histogram<double> Handling = Meter.CreateHistogram(
         "grpc_server_handling_seconds", "s", "Time from the start to the end of a call", null, Durations);
 
-    public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
-    {
-        if (!(Started.Enabled || Handled.Enabled || Handling.Enabled)
-            || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method is not { } method)
-        {
-            await next(context);
-            return;
-        }
+    public static Task InvokeAsync(HttpContext context, RequestDelegate next) =>
+        (Started.Enabled || Handled.Enabled || Handling.Enabled)
+        && context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method is { } method
+            ? MeasureAsync(context, next, method)
+            : next(context);
 
+    private static async Task MeasureAsync(HttpContext context, RequestDelegate next, IMethod method)
+    {
         KeyValuePair<string, object?> service = new("grpc_service", method.ServiceName);
         KeyValuePair<string, object?> name = new("grpc_method", method.Name);
         KeyValuePair<string, object?> type = new("grpc_type", GetType(method.Type));
@@ -81,14 +80,8 @@ internal static class GrpcStatusTag
     private const string Name = "rpc.grpc.status_code";
     private const string Header = "grpc-status";
 
-    public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
-    {
-        await next(context);
-        if (context.Features.Get<IHttpMetricsTagsFeature>() is { } metric && FindStatus(context) is { } status)
-        {
-            metric.Tags.Add(new KeyValuePair<string, object?>(Name, status));
-        }
-    }
+    public static Task InvokeAsync(HttpContext context, RequestDelegate next) =>
+        context.Features.Get<IHttpMetricsTagsFeature>() is { } metric ? AddAsync(context, next, metric) : next(context);
 
     /// <summary>Gets the gRPC status of a response.</summary>
     /// <returns>The number of the status. Null if the call was interrupted.</returns>
@@ -98,6 +91,15 @@ internal static class GrpcStatusTag
         string? status = context.Response.Headers[Header];
         status ??= context.Features.Get<IHttpResponseTrailersFeature>()?.Trailers[Header].ToString();
         return int.TryParse(status, NumberStyles.None, CultureInfo.InvariantCulture, out int code) ? code : null;
+    }
+
+    private static async Task AddAsync(HttpContext context, RequestDelegate next, IHttpMetricsTagsFeature metric)
+    {
+        await next(context);
+        if (FindStatus(context) is { } status)
+        {
+            metric.Tags.Add(new KeyValuePair<string, object?>(Name, status));
+        }
     }
 }
 

@@ -139,8 +139,11 @@ internal sealed class ServerLoggerFactory(ILoggerFactory inner) : ILoggerFactory
 {
     private const string StartCategory = "Microsoft.Extensions.Hosting.Internal.Host";
 
-    public ILogger CreateLogger(string categoryName) =>
-        new ServerLogger(inner.CreateLogger(categoryName), categoryName == StartCategory ? LogLevel.Critical : LogLevel.Information);
+    // If any level of this category is enabled, ASP.NET Core keeps an activity and a log scope for each call. Its errors are about the start.
+    private const string CallCategory = "Microsoft.AspNetCore.Hosting.Diagnostics";
+
+    public ILogger CreateLogger(string categoryName) => new ServerLogger(
+        inner.CreateLogger(categoryName), categoryName is StartCategory or CallCategory ? LogLevel.Critical : LogLevel.Information);
 
     public void AddProvider(ILoggerProvider provider) => inner.AddProvider(provider);
 
@@ -174,18 +177,20 @@ internal static class CallActivity
     private const string ControlApi = "/docker.swarmkit.v1.Control/";
     private static readonly ActivitySource Activities = new(SwarmTelemetry.RpcServer);
 
-    public static async Task InvokeAsync(HttpContext context, RequestDelegate next)
+    public static Task InvokeAsync(HttpContext context, RequestDelegate next)
     {
-        string path = context.Request.Path.Value ?? "";
-        ActivityContext caller = FindCaller(context.Request.Headers);
-        if (!Activities.HasListeners()
-            || (caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal))
-            || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary)
+        if (!Activities.HasListeners() || context.GetEndpoint()?.Metadata.GetMetadata<GrpcMethodMetadata>()?.Method.Type != MethodType.Unary)
         {
-            await next(context);
-            return;
+            return next(context);
         }
 
+        string path = context.Request.Path.Value ?? "";
+        ActivityContext caller = FindCaller(context.Request.Headers);
+        return caller == default && !path.StartsWith(ControlApi, StringComparison.Ordinal) ? next(context) : TraceAsync(context, next, path, caller);
+    }
+
+    private static async Task TraceAsync(HttpContext context, RequestDelegate next, string path, ActivityContext caller)
+    {
         if (Activity.Current?.Source.HasListeners() == false)
         {
             // ASP.NET Core creates activities for its logs. If nobody collects them, they must not be part of the trace.

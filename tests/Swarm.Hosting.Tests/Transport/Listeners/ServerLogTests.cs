@@ -27,6 +27,13 @@ public sealed class ServerLogTests
         Assert.Contains("Grpc.AspNetCore.Server.ServerCallHandler", categories);
     }
 
+    // Together with the scope, ASP.NET Core would keep an activity for each open stream.
+    [Theory]
+    [InlineData(LogLevel.Information, 0)]
+    [InlineData(LogLevel.Debug, 2)]
+    public async Task Calls_LogScopes_ExistOnlyAtLevelDebug(LogLevel level, int scopes) =>
+        Assert.Equal(scopes, (await CategoriesAsync(level, static log => log.Scopes)).Count(c => c == "Microsoft.AspNetCore.Hosting.Diagnostics"));
+
     [Fact]
     public async Task Start_PortInUse_OnlyThrows()
     {
@@ -40,8 +47,8 @@ public sealed class ServerLogTests
         Assert.Empty(log.Categories);
     }
 
-    // Makes a successful and a rejected call. Returns the categories of all log lines.
-    private async Task<IReadOnlyCollection<string>> CategoriesAsync(LogLevel min)
+    // Makes a successful and a rejected call. Returns the categories of all log lines, or another list of the log.
+    private async Task<IReadOnlyCollection<string>> CategoriesAsync(LogLevel min, Func<CategoryLog, ConcurrentQueue<string>>? select = null)
     {
         using var log = new CategoryLog();
         using ILoggerFactory loggers = LoggerFactory.Create(b => b.SetMinimumLevel(min).AddProvider(log));
@@ -53,12 +60,14 @@ public sealed class ServerLogTests
             await Assert.ThrowsAsync<RpcException>(() => TestCluster.CallAsync(connection, "/docker.swarmkit.v1.Health/Check"));
         }
 
-        return log.Categories;
+        return select?.Invoke(log) ?? log.Categories;
     }
 
     private sealed class CategoryLog : ILoggerProvider
     {
         public ConcurrentQueue<string> Categories { get; } = new();
+
+        public ConcurrentQueue<string> Scopes { get; } = new();
 
         public ILogger CreateLogger(string categoryName) => new Logger(this, categoryName);
 
@@ -69,7 +78,11 @@ public sealed class ServerLogTests
         private sealed class Logger(CategoryLog log, string category) : ILogger
         {
             public IDisposable? BeginScope<TState>(TState state)
-                where TState : notnull => null;
+                where TState : notnull
+            {
+                log.Scopes.Enqueue(category);
+                return null;
+            }
 
             public bool IsEnabled(LogLevel logLevel) => true;
 
