@@ -60,9 +60,10 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
         ArgumentNullException.ThrowIfNull(sessionId);
         ArgumentNullException.ThrowIfNull(apply);
         var client = new Networks.NetworksClient(manager);
-        var delay = new GrowingDelay(time, retryDelay, MaxRetryFactor * retryDelay);
+        var delay = new StreamRetry(time, retryDelay);
         while (!closed.IsCancellationRequested)
         {
+            Exception? error = null;
             try
             {
                 await ReadStreamAsync(client, sessionId, apply, closed);
@@ -74,13 +75,14 @@ internal sealed partial class NetworkFollower(TimeProvider time, TimeSpan retryD
             }
             catch (Exception e)
             {
+                error = e;
                 if (!closed.IsCancellationRequested)
                 {
                     LogInterrupted(_logger, ErrorText.Of(e));
                 }
             }
 
-            await LimitedWait.DelayAsync(delay.Next(), time, closed);
+            await LimitedWait.DelayAsync(delay.Next(error), time, closed);
         }
     }
 

@@ -15,17 +15,16 @@ namespace Swarm.Agent.Requests;
 internal sealed partial class RequestFollower(
     SwarmAgentOptions options, ExecRunner execs, UsageReporter usage, LoadReporter load, ImageRunner images, Mailbox mailbox, ILogger logger)
 {
-    private const int MaxRetryFactor = 16;
-
     /// <summary>Reads the requests until the session ends. Errors do not end the session.</summary>
     internal void Follow(SessionConnection connection, string manager) => mailbox.Post(() => FollowUntilClosed(connection, manager));
 
     private async void FollowUntilClosed(SessionConnection connection, string manager)
     {
         load.Connect(connection);
-        var delay = new GrowingDelay(mailbox.Time, options.RetryDelay, MaxRetryFactor * options.RetryDelay);
+        var delay = new StreamRetry(mailbox.Time, options.RetryDelay);
         while (!connection.Closed.IsCancellationRequested)
         {
+            Exception? error = null;
             try
             {
                 await ReadAsync(connection, manager);
@@ -37,6 +36,7 @@ internal sealed partial class RequestFollower(
             }
             catch (Exception e) when (e is RpcException or OperationCanceledException or ObjectDisposedException)
             {
+                error = e;
                 if (!connection.Closed.IsCancellationRequested)
                 {
                     LogInterrupted(logger, ErrorText.Of(e));
@@ -44,7 +44,7 @@ internal sealed partial class RequestFollower(
             }
 
             usage.Stop();
-            await LimitedWait.DelayAsync(delay.Next(), mailbox.Time, connection.Closed);
+            await LimitedWait.DelayAsync(delay.Next(error), mailbox.Time, connection.Closed);
         }
     }
 

@@ -24,6 +24,7 @@ internal sealed partial class DispatcherCore
         StopLeading();
         _reports.Stop();
         OnReset(view, now);
+        DisconnectSilentNodes(now);
         (_isServing, _directory) = (true, new NodeDirectory(_options, _managerNodeId, _heartbeats, _outputs, view, now));
         foreach (NodeSession session in _sessions.Connected.ToArray())
         {
@@ -100,6 +101,7 @@ internal sealed partial class DispatcherCore
     {
         if (_directory is null)
         {
+            DisconnectSilentNodes(now);
             _reports.OnOpened(_sessions.Connected, now);
         }
         else
@@ -142,6 +144,10 @@ internal sealed partial class DispatcherCore
             Disconnect(_directory.OnReport(NodeDirectory.OwnLink, [session.TakeChange()], _view, now), now);
         }
     }
+
+    // Such a node may use another manager since long, for example if this manager was paused. A new report would take the node from there.
+    private void DisconnectSilentNodes(DateTimeOffset now) =>
+        Disconnect([.. _sessions.Connected.Where(s => s.IsHeartbeatOverdue(now)).Select(static s => s.NodeId)], now);
 
     // The node may have returned in the meantime. So the leader gets a report, and the wait for heartbeats continues.
     private void Disconnect(IEnumerable<string> nodeIds, DateTimeOffset now)

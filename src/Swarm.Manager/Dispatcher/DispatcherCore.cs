@@ -184,7 +184,9 @@ internal sealed partial class DispatcherCore : IReactorCore
     /// <param name="description">The description of the node, or null.</param>
     /// <param name="addr">The address of the caller.</param>
     /// <param name="now">The current time.</param>
-    public void OpenSession(long stream, string nodeId, string sessionId, NodeDescription? description, string addr, DateTimeOffset now)
+    /// <param name="mayBeBehind">True if the first message must wait for <see cref="OnDrained"/>, because the state can be outdated.</param>
+    public void OpenSession(
+        long stream, string nodeId, string sessionId, NodeDescription? description, string addr, DateTimeOffset now, bool mayBeBehind = false)
     {
         Node node;
         NodeSession session;
@@ -211,6 +213,7 @@ internal sealed partial class DispatcherCore : IReactorCore
         ResumeAssignments(nodeId, now);
         _heartbeats.OnConnected(nodeId, now);
         Report(session, now);
+        session.Sending = mayBeBehind ? SessionSending.Outdated : SessionSending.Idle;
         _sessions.Refresh(nodeId, _view);
     }
 
@@ -236,7 +239,7 @@ internal sealed partial class DispatcherCore : IReactorCore
     public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         _assignments.OnStreamClosed(stream);
-        _directory?.OnStreamClosed(stream, _view, now);
+        _directory?.OnStreamClosed(stream, now);
         if (_sessions.OnStreamClosed(stream) is { } session)
         {
             // The session stays valid until a heartbeat is missing, so the node can open a new stream for it.

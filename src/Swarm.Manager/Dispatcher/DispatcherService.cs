@@ -106,15 +106,23 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
             ? null
             : KnownCertificates.AddSession(request.Description, caller.CertificateDigest);
 
-        // The node stops all tasks that are missing from its assignments. So this manager must know all that its last manager knew.
-        if (_link is not null)
+        // Only the latest state can reject a node, or end its session.
+        if (_link is not null && _writer.Committed.Get<Node>(caller.NodeId) is not { Status.State: NodeStatus.Types.State.Ready }
+            and not { Status.Message: NodeSession.ClosedMessage })
         {
             await _group!.ReadAsync(context.CancellationToken);
         }
 
         await _reactor.ServeAsync(
             responseStream,
-            (stream, now) => _core.OpenSession(stream, caller.NodeId, request.SessionId, description, addr, now),
+            (stream, now) =>
+            {
+                _core.OpenSession(stream, caller.NodeId, request.SessionId, description, addr, now, mayBeBehind: _link is not null);
+                if (_link is not null)
+                {
+                    CatchUp(stream, context.CancellationToken);
+                }
+            },
             context.CancellationToken);
     }
 
@@ -256,6 +264,25 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         }
 
         _reactor.Step(now => _core.OnSecret(request.Request, data, error, now));
+    }
+
+    // A node stops all tasks that are missing from its assignments. So this manager must first know all that the node's last manager knew.
+    // The leader hears of the connection earlier, because it waits only one second for a node.
+    private async void CatchUp(long stream, CancellationToken cancellationToken)
+    {
+        try
+        {
+            await _group!.ReadAsync(cancellationToken);
+            _reactor.Step(now => _core.OnDrained(stream, now));
+        }
+        catch (SwarmException e)
+        {
+            _reactor.Close(stream, e);
+        }
+        catch (OperationCanceledException)
+        {
+            // The call has ended.
+        }
     }
 
     private Task WriteAsync(DispatcherCommand command, CancellationToken cancellationToken) =>

@@ -59,6 +59,7 @@ public sealed class LeaderReportsTests
     public void NewLeader_ReceivesTheConnectedSessionsAgain_AndNoStreamCloses()
     {
         _h.OpenSession("n1", description: new NodeDescription { Hostname = "one" });
+        _h.Core.OnHeartbeat("n1", _h.Sessions[0].Message.SessionId, _h.Now);
         _h.Core.OnStreamClosed(_h.OpenSession("n2"), _h.Now);
         _h.Core.OnLinkClosed();
         _h.Advance(TimeSpan.FromSeconds(3));
@@ -69,6 +70,33 @@ public sealed class LeaderReportsTests
         ServedNodeChange change = Assert.Single(Reports.Last(static r => r.Changes.Count > 0).Changes);
         Assert.Equal(("n1", true, "one", "10.0.0.9"), (change.NodeId, change.IsNew, change.Description.Hostname, change.Status.Addr));
         Assert.Empty(_h.Closed);
+    }
+
+    [Fact]
+    public void NewLeader_DoesNotReceiveASessionWithoutHeartbeats()
+    {
+        _h.Register("n1");
+        Wait(3);
+        _h.Core.OnLinkClosed();
+
+        OpenLink();
+
+        Assert.Empty(Reports[^1].Changes);
+        Assert.Equal(SwarmErrorCode.Aborted, Assert.Single(_h.Closed).Code);
+    }
+
+    [Fact]
+    public void Session_WhileTheStateMayBeBehind_IsReportedBeforeItsFirstMessage()
+    {
+        _h.Core.OpenSession(5, "n1", "", null, "10.0.0.9", _h.Now, mayBeBehind: true);
+        _h.State.Put(_h.State.Get<Node>("n1")!.WithRole(NodeRole.Manager));
+        _h.Commit();
+        Assert.Equal("n1", Assert.Single(Reports[^1].Changes).NodeId);
+        Assert.Empty(_h.Sessions);
+
+        _h.Drain(5);
+
+        Assert.Equal(NodeRole.Manager, Assert.Single(_h.Sessions).Message.Node.Role);
     }
 
     [Fact]

@@ -71,6 +71,34 @@ public sealed class NodeDirectoryTests
     }
 
     [Fact]
+    public void LateReport_TakesANodeAndCallsItSilent_NodeHasTimeToReturn()
+    {
+        Report(Second, Connected());
+        Report(Second, Silent());
+        Assert.Equal(["n1"], Report(First).MovedNodeIds);
+
+        Wait(14, First);
+        Assert.Equal(State.Ready, Stored);
+        Wait(1, First);
+        Assert.Equal(State.Down, Stored);
+    }
+
+    [Theory]
+    [InlineData(Phase.Connected, State.Disconnected)]
+    [InlineData(Phase.Closed, State.Down)]
+    public void LinkEnds_NodeHasAnnouncedItsShutdown_KeepsItsStatusAndIsNotLost(Phase phase, State state)
+    {
+        Report(First, new ServedNodeChange { NodeId = "n1", Phase = phase, Status = new() { State = state, Message = NodeShutdown.Message } });
+
+        _h.Core.OnStreamClosed(First, _h.Now);
+        Wait(5, Second);
+        Assert.Equal(state, Stored);
+        Wait(60, Second);
+
+        Assert.Equal((State.Down, NodeShutdown.Message, 0L), (Stored, _h.State.Get<Node>("n1")!.Status.Message, _h.Core.LostNodes));
+    }
+
+    [Fact]
     public void SilentFollower_LosesItsLink_AndItsNodesHaveThreePeriods()
     {
         Wait(15, Second);

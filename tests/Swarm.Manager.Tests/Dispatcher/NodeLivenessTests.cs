@@ -122,6 +122,17 @@ public sealed class NodeLivenessTests
     }
 
     [Fact]
+    public void Heartbeats_OfManyNodes_ArriveInFewGroups()
+    {
+        var heartbeats = new Heartbeats(new DispatcherOptions(), new SeededRandom(1));
+        heartbeats.SetPeriod(TestObjects.Cluster(), nodes: 1_000);
+
+        IEnumerable<DateTimeOffset> now = Enumerable.Range(0, 1_000).Select(i => _state.Now + TimeSpan.FromMilliseconds(5 * i));
+
+        Assert.InRange(now.Select(time => time + heartbeats.OnHeartbeat("n1", isConnected: true, time)).Distinct().Count(), 20, 26);
+    }
+
+    [Fact]
     public void DownForADay_TasksThatMayRun_AreOrphanedInSmallWrites()
     {
         Node node = _state.Put(TestObjects.Node("n1", State.Down));

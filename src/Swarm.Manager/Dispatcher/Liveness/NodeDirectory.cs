@@ -82,11 +82,11 @@ internal sealed class NodeDirectory
     }
 
     /// <summary>A link has ended. Its manager may still run, so its nodes keep their status. Ignores other streams.</summary>
-    public void OnStreamClosed(long stream, IStoreReader view, DateTimeOffset now)
+    public void OnStreamClosed(long stream, DateTimeOffset now)
     {
         if (_links.TryGetValue(stream, out Link? link))
         {
-            _outputs.Add(new DispatcherOutput.CheckManager(link.ManagerId, RemoveLink(stream, view, now)));
+            _outputs.Add(new DispatcherOutput.CheckManager(link.ManagerId, RemoveLink(stream, now)));
         }
     }
 
@@ -95,8 +95,16 @@ internal sealed class NodeDirectory
     {
         foreach (string nodeId in nodeIds.Where(_liveness.IsAwaited))
         {
-            _statuses.Add(nodeId, State.Disconnected, NodeSession.ClosedMessage);
-            _closed.Add(nodeId, mayHaveEnded: true, now);
+            if (view.Get<Node>(nodeId)?.IsLeaving() == true)
+            {
+                _liveness.Remove(nodeId);
+                SetDown(nodeId, NodeShutdown.Message, now);
+            }
+            else
+            {
+                _statuses.Add(nodeId, State.Disconnected, NodeSession.ClosedMessage);
+                _closed.Add(nodeId, mayHaveEnded: true, now);
+            }
         }
 
         _statuses.PostNext(view);
@@ -131,7 +139,7 @@ internal sealed class NodeDirectory
     {
         foreach (long stream in _silentLinks.TakeDue(now))
         {
-            RemoveLink(stream, view, now);
+            RemoveLink(stream, now);
             _outputs.Close(stream, new SwarmException(SwarmErrorCode.DeadlineExceeded, "the leader received no report for one heartbeat period"));
         }
 
@@ -164,7 +172,7 @@ internal sealed class NodeDirectory
     private void OnChange(Link link, ServedNodeChange change, DateTimeOffset now)
     {
         // The reports of two managers can arrive in any order. If the wrong manager gets the node, the other manager closes its stream. The
-        // node then connects again, and so corrects the error.
+        // node then connects again, and so corrects the error. Until then, the node does not count as lost.
         (string nodeId, NodeStatus status, bool isConnected) = (change.NodeId, change.Status, change.Phase == Phase.Connected);
         Served? before = _nodes.GetValueOrDefault(nodeId);
         if (before?.Link != link && !(change.IsNew && (isConnected || before is not { IsConnected: true })))
@@ -173,9 +181,11 @@ internal sealed class NodeDirectory
         }
 
         Forget(nodeId);
+        DateTimeOffset? doubtUntil = before?.DoubtUntil;
         if (before is { IsConnected: true } && before.Link != link)
         {
             before.Link.Moved.Add(nodeId);
+            doubtUntil = now + (2 * _heartbeats.ReportPeriod);
         }
 
         if (change.IsNew)
@@ -185,6 +195,12 @@ internal sealed class NodeDirectory
             _closed.Remove(nodeId, now);
         }
 
+        if (change.Phase == Phase.Silent && now < doubtUntil)
+        {
+            _liveness.OnManagerLost(nodeId, isRestarting: false, now, now);
+            return;
+        }
+
         _statuses.Add(nodeId, status.State, status.Message, change.IsNew ? status.Addr : null, change.Description);
         if (change.Phase == Phase.Silent)
         {
@@ -192,12 +208,12 @@ internal sealed class NodeDirectory
             return;
         }
 
-        _nodes.Add(nodeId, new Served(link, isConnected, status.Message));
+        _nodes.Add(nodeId, new Served(link, isConnected, status.Message, doubtUntil));
         link.Nodes.Add(nodeId);
         _connected += isConnected ? 1 : 0;
         if (!isConnected && status.Message == NodeSession.ClosedMessage)
         {
-            _closed.Add(nodeId, mayHaveEnded: change.Phase == Phase.Broken, now);
+            _closed.Add(nodeId, mayHaveEnded: change.Phase == Phase.Broken && !(now < doubtUntil), now);
         }
     }
 
@@ -219,8 +235,8 @@ internal sealed class NodeDirectory
         return served;
     }
 
-    // Returns the connected nodes that have announced nothing.
-    private List<string> RemoveLink(long stream, IStoreReader view, DateTimeOffset now)
+    // Returns the connected nodes that have not announced a restart.
+    private List<string> RemoveLink(long stream, DateTimeOffset now)
     {
         _links.Remove(stream, out Link? link);
         _silentLinks.Cancel(stream);
@@ -228,24 +244,24 @@ internal sealed class NodeDirectory
         var connected = new List<string>();
         foreach (string nodeId in link.Nodes.ToArray())
         {
-            (_, bool isConnected, string message) = Forget(nodeId)!;
-            _liveness.OnManagerLost(nodeId, message == NodeShutdown.RestartMessage, alive < now ? alive : now, now);
-            if (message == NodeShutdown.Message)
+            (_, bool isConnected, string message, _) = Forget(nodeId)!;
+
+            // A node that has left after its announcement is already DOWN.
+            if (isConnected || message != NodeShutdown.Message)
             {
-                // A manager that shuts down cannot report the end of its own session.
-                _statuses.Add(nodeId, nodeId == link.ManagerId || !isConnected ? State.Down : State.Disconnected, message);
+                _liveness.OnManagerLost(nodeId, message == NodeShutdown.RestartMessage, alive < now ? alive : now, now);
             }
-            else if (isConnected && message != NodeShutdown.RestartMessage)
+
+            if (isConnected && message != NodeShutdown.RestartMessage)
             {
                 connected.Add(nodeId);
             }
         }
 
-        _statuses.PostNext(view);
         return connected;
     }
 
-    private sealed record Served(Link Link, bool IsConnected, string Message);
+    private sealed record Served(Link Link, bool IsConnected, string Message, DateTimeOffset? DoubtUntil);
 
     private sealed class Link(string managerId)
     {

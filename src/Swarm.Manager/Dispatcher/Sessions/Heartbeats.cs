@@ -14,11 +14,15 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     // A larger cluster has a longer period, so that the managers receive no more heartbeats than from this many nodes.
     private const int NodesForOnePeriod = 2_500;
 
+    // From this size on, heartbeats arrive in small groups. Waking a thread costs more than processing a heartbeat.
+    private const int NodesForGroups = 100;
+
     // A stored period can be thousands of years. Its multiples would then overflow.
     private static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(1);
 
     // The key is the node id.
     private readonly TimerQueue<string> _timers = new();
+    private bool _hasGroups;
 
     /// <summary>The average time between two heartbeats of a node.</summary>
     public TimeSpan Period { get; private set; } = SwarmDefaults.HeartbeatPeriod;
@@ -35,6 +39,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
         TimeSpan period = (cluster?.Spec?.Dispatcher?.HeartbeatPeriod).OrDefault(SwarmDefaults.HeartbeatPeriod);
         period = period <= TimeSpan.Zero ? SwarmDefaults.HeartbeatPeriod : period < MaxPeriod ? period : MaxPeriod;
         Period = period * Math.Max(1, (double)nodes / NodesForOnePeriod);
+        _hasGroups = nodes >= NodesForGroups;
     }
 
     /// <summary>A node opened its session stream. From now on, it must send heartbeats.</summary>
@@ -55,6 +60,11 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     {
         TimeSpan jitter = Period * options.HeartbeatJitter;
         TimeSpan period = random.NextTimeSpan(Period - jitter, Period + jitter);
+        if (_hasGroups && jitter.Ticks >= 2)
+        {
+            period -= TimeSpan.FromTicks((now + period).UtcTicks % (jitter.Ticks / 2));
+        }
+
         if (isConnected)
         {
             _timers.Set(nodeId, now + (period * options.HeartbeatGraceMultiplier));

@@ -93,10 +93,13 @@ internal sealed class NodeSession(string nodeId)
 
     /// <summary>Sets the time until the next heartbeat, after a heartbeat or a new stream.</summary>
     public void ExpectHeartbeat(TimeSpan period, DateTimeOffset now) =>
-        (_wasLate, _heartbeatDue) = (now - _heartbeatDue > MaxHeartbeatDelay, now + period);
+        (_wasLate, _heartbeatDue) = (IsHeartbeatOverdue(now), now + period);
 
     /// <summary>Checks whether the last heartbeat was late, or the next heartbeat is late.</summary>
-    public bool HasLateHeartbeat(DateTimeOffset now) => _wasLate || now - _heartbeatDue > MaxHeartbeatDelay;
+    public bool HasLateHeartbeat(DateTimeOffset now) => _wasLate || IsHeartbeatOverdue(now);
+
+    /// <summary>Checks whether the next heartbeat is late.</summary>
+    public bool IsHeartbeatOverdue(DateTimeOffset now) => now - _heartbeatDue > MaxHeartbeatDelay;
 }
 
 /// <summary>The message that is being written to the stream of a session.</summary>
