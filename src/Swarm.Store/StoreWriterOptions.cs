@@ -10,6 +10,7 @@ public sealed class StoreWriterOptions
 
     /// <summary>
     /// Gets or sets the number of writes after which a controller must wait for the next turn. The last transaction can exceed this limit.
+    /// A controller also waits after it has added 512 KiB to the log.
     /// </summary>
     /// <value>1 … 1,000,000; default 1,000.</value>
     public int MaxWritesPerController { get; set; } = 1_000;

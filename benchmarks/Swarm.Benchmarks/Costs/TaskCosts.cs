@@ -73,11 +73,12 @@ internal static class TaskCosts
     {
         (StoreView state, List<byte[]> log) = Record(tasks);
         ulong index = state.Index;
+        var reader = new EntryReader();
         Cost cost = Cost.Of(() =>
         {
             foreach (byte[] entry in log)
             {
-                state = state.Apply(++index, EntryReader.Read(entry), out _);
+                state = state.Apply(++index, reader.Read(entry), out _);
             }
         });
         return state.Count<ClusterTask>() == tasks ? cost : throw new InvalidOperationException("The follower has another state.");

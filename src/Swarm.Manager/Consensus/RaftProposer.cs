@@ -21,6 +21,8 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
     private readonly RaftMemberTable _members;
     private readonly ILogger _logger;
     private readonly ConcurrentQueue<OwnEntry> _ownEntries = new();
+    private readonly EntryWriter _writer = new(); // Only the writer of the store proposes entries.
+    private readonly EntryReader _reader = new(); // Only one work queue applies entries.
     private ILogListener? _listener;
     private RaftNode? _node;
     private ulong _requestId;
@@ -82,7 +84,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
         InternalRaftRequest request = proposal.Request!;
         request.Id = ++_requestId;
         _ownEntries.Enqueue(new OwnEntry(term, proposal.Index, request));
-        _node!.ProposeAt(term, proposal.Index, request.ToByteArray(), EntryType.Normal, _ => OnRejected(term));
+        _node!.ProposeAt(term, proposal.Index, _writer.Write(request), EntryType.Normal, _ => OnRejected(term));
     }
 
     public void StepDown(ulong term, string reason) => _node!.StepDown(term);
@@ -202,7 +204,7 @@ internal sealed class RaftProposer : IProposer, IRaftStateMachine, IRaftObserver
 
         try
         {
-            return EntryReader.Read(entry.Data.Span);
+            return _reader.Read(entry.Data.Span);
         }
         catch (InvalidProtocolBufferException e)
         {

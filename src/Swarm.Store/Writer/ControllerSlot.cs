@@ -7,6 +7,9 @@ namespace Swarm.Store.Writer;
 /// <summary>Runs one controller during one leadership term. Holds its timers, its write budget and its random number streams.</summary>
 internal sealed class ControllerSlot : IControllerContext, IControllerInitContext
 {
+    // Half of an entry of the default size. So the next controllers write to the same entry, and the log contains a new task only once.
+    private const int MaxBytesPerRun = 512 * 1024;
+
     // The maximum number of skipped objects to remember. They are remembered so that each object is logged only once.
     private const int MaxSkipped = 1000;
 
@@ -20,6 +23,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
     private bool _running;
     private bool _budgetExhausted;
     private int _writes;
+    private long _bytesAtStart;
     private RandomStream _stream;
     private SeededRandom? _random;
     private SwarmException? _error;
@@ -101,6 +105,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
         _stream = new(_seeds.NextUInt64());
         _random = null;
         _writes = 0;
+        _bytesAtStart = _session.AddedBytes;
         _changed = false;
         _budgetExhausted = false;
         _error = null;
@@ -135,7 +140,7 @@ internal sealed class ControllerSlot : IControllerContext, IControllerInitContex
             throw new InvalidOperationException("A controller can write only while Reconcile runs.");
         }
 
-        if (_budgetExhausted || _writes >= _session.Options.MaxWritesPerController)
+        if (_budgetExhausted || _writes >= _session.Options.MaxWritesPerController || _session.AddedBytes - _bytesAtStart >= MaxBytesPerRun)
         {
             _budgetExhausted = true;
             return false;

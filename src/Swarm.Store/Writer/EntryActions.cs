@@ -77,13 +77,16 @@ internal static class EntryActions
     };
 
     /// <summary>Gets the size of the action of a change within an entry, in bytes. Does not create the action.</summary>
-    public static int SizeInEntry(in StoreChange change)
+    public static int SizeInEntry(in StoreChange change, SharedTaskFields shared)
     {
-        // The kind of the action is a field with two bytes. A removed object is a message with only an id.
-        int target = change.New?.CalculateSize() ?? 1 + CodedOutputStream.ComputeStringSize(change.Subject.Id);
-        return SizeOfField(2 + SizeOfField(target));
+        // A removed object is a message with only an id.
+        int target = change.New is { } o ? shared.SizeOf(o) : 1 + CodedOutputStream.ComputeStringSize(change.Subject.Id);
+        return SizeOfField(SizeOfAction(target));
     }
 
-    // A field with a message has a tag, the length and the content. All tags have one byte, because the numbers of the fields are low.
-    private static int SizeOfField(int message) => 1 + CodedOutputStream.ComputeLengthSize(message) + message;
+    /// <summary>Gets the size of an action from the size of its object. The kind of the action is a field with two bytes.</summary>
+    public static int SizeOfAction(int target) => 2 + SizeOfField(target);
+
+    /// <summary>Gets the size of a field with a message: the tag, the length and the content. A number below 16 gives a tag of one byte.</summary>
+    public static int SizeOfField(int message) => 1 + CodedOutputStream.ComputeLengthSize(message) + message;
 }

@@ -14,6 +14,8 @@ internal sealed class LeaderSession
 {
     private readonly Queue<PendingEntry> _inFlight = new();
     private readonly List<ControllerSlot> _controllers = [];
+    private readonly SharedTaskFields _shared = new();
+    private readonly List<int> _sizes = [];
     private readonly List<WriterOutput> _outputs;
     private readonly CoreCounters _counters;
     private readonly MutationGuard? _guard;
@@ -48,6 +50,9 @@ internal sealed class LeaderSession
     public StoreWriterOptions Options { get; }
 
     public IStoreReader Head => _head;
+
+    /// <summary>The bytes that were added to all entries. A change that was joined with an earlier change adds only the difference.</summary>
+    public long AddedBytes { get; private set; }
 
     public bool IsDraining { get; private set; }
 
@@ -150,9 +155,11 @@ internal sealed class LeaderSession
         {
             List<StoreChange> changes = RunUpdate(update, random, isController: command is null);
             int bytes = 0;
+            _sizes.Clear();
             foreach (StoreChange change in changes)
             {
-                bytes += EntryActions.SizeInEntry(change);
+                _sizes.Add(EntryActions.SizeInEntry(change, _shared));
+                bytes += _sizes[^1];
             }
 
             if (bytes + EntryActions.EntryOverhead > Options.MaxEntryBytes)
@@ -165,7 +172,7 @@ internal sealed class LeaderSession
 
             if (bytes + _entry.Bytes <= Options.MaxEntryBytes)
             {
-                AddToEntry(changes, bytes, command);
+                AddToEntry(changes, command);
                 return changes.Count;
             }
 
@@ -244,11 +251,13 @@ internal sealed class LeaderSession
         }
     }
 
-    private void AddToEntry(List<StoreChange> changes, int bytes, WriterCommand? command)
+    private void AddToEntry(List<StoreChange> changes, WriterCommand? command)
     {
         if (changes.Count > 0)
         {
-            _entry.Add(changes, bytes, canJoin: command is null);
+            int before = _entry.Bytes;
+            _entry.Add(changes, _sizes, canJoin: command is null);
+            AddedBytes += _entry.Bytes - before;
             _head.KeepUpdate(changes);
         }
 

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Runtime.InteropServices;
 using Swarm.Api;
 using Swarm.Store.Tables;
 
@@ -9,8 +10,8 @@ namespace Swarm.Store.Writer;
 /// </summary>
 internal sealed class PendingEntry(ulong index, StoreRoot before)
 {
-    // The positions of the changes that a later change of the same object can be joined with, by the latest version of the object.
-    private Dictionary<IStoreObject, int>? _joinable;
+    // The position and size of the last change of each id that a later change can be joined with.
+    private Dictionary<string, (int At, int Bytes)>? _joinable;
 
     public ulong Index { get; } = index;
 
@@ -31,30 +32,30 @@ internal sealed class PendingEntry(ulong index, StoreRoot before)
 
     /// <summary>Adds the changes of a transaction.</summary>
     /// <param name="changes">The changes.</param>
-    /// <param name="bytes">The size of the changes in the entry.</param>
+    /// <param name="sizes">The size of each change in the entry.</param>
     /// <param name="canJoin">
     /// Whether the changes can be joined with earlier and later changes of the same objects. A new task is written by several controllers,
     /// and then the log contains it only once.
     /// </param>
-    public void Add(List<StoreChange> changes, int bytes, bool canJoin)
+    public void Add(List<StoreChange> changes, List<int> sizes, bool canJoin)
     {
-        Bytes += bytes;
-        foreach (StoreChange change in changes)
+        for (int i = 0; i < changes.Count; i++)
         {
-            int at = -1;
-            if (canJoin && change.Action == ChangeAction.Update && _joinable?.Remove(change.Old!, out at) == true
-                && StoreRules.HasSameUniqueKey(change.Old!, change.New!))
-            {
-                Bytes -= EntryActions.SizeInEntry(Changes[at]);
-                Changes[at] = Changes[at] with { New = change.New };
-                _joinable[change.New!] = at;
-                continue;
-            }
-
+            StoreChange change = changes[i];
+            Bytes += sizes[i];
             if (canJoin && change.New is { } current)
             {
-                _joinable ??= new(ReferenceEqualityComparer.Instance);
-                _joinable[current] = Changes.Count;
+                _joinable ??= new(StringComparer.Ordinal);
+                ref (int At, int Bytes) last = ref CollectionsMarshal.GetValueRefOrAddDefault(_joinable, current.Id, out bool exists);
+                if (exists && change.Old is { } old && ReferenceEquals(Changes[last.At].New, old) && StoreRules.HasSameUniqueKey(old, current))
+                {
+                    Changes[last.At] = Changes[last.At] with { New = current };
+                    Bytes -= last.Bytes;
+                    last.Bytes = sizes[i];
+                    continue;
+                }
+
+                last = (Changes.Count, sizes[i]);
             }
 
             Changes.Add(change);

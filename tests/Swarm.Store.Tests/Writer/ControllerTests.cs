@@ -22,6 +22,34 @@ public sealed class ControllerTests
     }
 
     [Fact]
+    public void Turn_TwoControllersWriteManyLargeTasks_LogContainsEachTaskOnce()
+    {
+        const int Tasks = 300;
+        var spec = new TaskSpec { Container = new() { Image = new string('i', 10_000) } };
+        int[] done = [0, 0];
+        Func<IController> Writer(int number, Func<int> count, Action<IStoreTransaction, string> write) => () => new ScriptedController($"c{number}")
+        {
+            OnRun = context =>
+            {
+                while (done[number] < count() && context.TryUpdate(tx => write(tx, $"t{done[number]}")))
+                {
+                    done[number]++;
+                }
+
+                return false;
+            },
+        };
+
+        WriterWorld world = new WriterWorld(
+        [
+            Writer(0, () => Tasks, (tx, id) => tx.Create(Make.Task(id, "s").WithSpec(spec))),
+            Writer(1, () => done[0], (tx, id) => tx.Update(tx.Get<ClusterTask>(id)!.WithNodeId("n"))),
+        ]).Lead();
+
+        Assert.Equal(Enumerable.Repeat("n", Tasks), world.Manual.Proposed.SelectMany(p => p.Request!.Action).Select(a => a.Task.NodeId));
+    }
+
+    [Fact]
     public void Turn_WhatALaterControllerMade_IsSeenByAnEarlierOneInTheNextTurn()
     {
         WriterWorld world = new WriterWorld([Follow("c", "b"), Follow("b", "a")]).Lead();

@@ -289,7 +289,7 @@ public sealed class EntryTests
     }
 
     [Fact]
-    public void Follower_TasksOfOneSpecVersion_ShareOneSpec()
+    public void Follower_TasksWithEqualSpecs_ShareOneSpec()
     {
         var world = new WriterWorld();
         var spec = new TaskSpec { Container = new() { Image = "nginx" } };
@@ -310,10 +310,36 @@ public sealed class EntryTests
 
         Assert.Same(shared, view.Get<ClusterTask>("a")!.Spec);
         Assert.Same(shared, view.Get<ClusterTask>("b")!.Spec);
-        Assert.NotSame(shared, view.Get<ClusterTask>("c")!.Spec);
+        Assert.Same(shared, view.Get<ClusterTask>("c")!.Spec);
         Assert.Equal(1ul, view.Get<ClusterTask>("d")!.Spec.ForceUpdate);
         StoreView loaded = StoreView.FromSnapshot(1, StoreSnapshot.Parser.ParseFrom(view.ToSnapshot().ToByteArray()));
         Assert.Same(loaded.Get<Service>("s")!.Spec.Task, loaded.Get<ClusterTask>("b")!.Spec);
+    }
+
+    [Fact]
+    public void Follower_TaskIsCreatedAndUpdated_SharesPartsOfItsServiceAndNode()
+    {
+        Service service = Make.Service("service", "web");
+        service.Spec.Task = new() { LogDriver = new() { Name = "json-file" } };
+        var node = new Node { Id = "node" };
+        ClusterTask task = Make.Task("task", service.Id, nodeId: node.Id).WithSpec(service.Spec.Task)
+            .WithServiceAnnotations(service.Spec.Annotations).WithLogDriver(service.Spec.Task.LogDriver);
+        var view = StoreView.FromObjects(1, [service, node]);
+        string? id = null;
+        foreach (StoreActionKind kind in (StoreActionKind[])[StoreActionKind.StoreActionCreate, StoreActionKind.StoreActionUpdate])
+        {
+            var request = new InternalRaftRequest { Action = { new StoreAction { Action = kind, Task = task } } };
+            view = view.Apply(view.Index + 1, InternalRaftRequest.Parser.ParseFrom(request.ToByteArray()), out _);
+
+            ClusterTask stored = view.Get<ClusterTask>(task.Id)!;
+            Assert.Equal(task, stored);
+            Assert.Same(id ??= stored.Id, stored.Id);
+            Assert.Same(service.Id, stored.ServiceId);
+            Assert.Same(node.Id, stored.NodeId);
+            Assert.Same(task.Spec, stored.Spec);
+            Assert.Same(task.ServiceAnnotations, stored.ServiceAnnotations);
+            Assert.Same(task.LogDriver, stored.LogDriver);
+        }
     }
 
     [Fact]

@@ -61,12 +61,12 @@ public sealed class PendingEntryTests
             foreach (StoreChange change in changes)
             {
                 int size = new InternalRaftRequest { Action = { EntryActions.ToAction(change) } }.CalculateSize();
-                Assert.Equal((kind, change.Action, size), (kind, change.Action, EntryActions.SizeInEntry(change)));
+                Assert.Equal((kind, change.Action, size), (kind, change.Action, EntryActions.SizeInEntry(change, new())));
             }
         }
     }
 
-    private void Add(StoreChange change, bool canJoin) => _entry.Add([change], EntryActions.SizeInEntry(change), canJoin);
+    private void Add(StoreChange change, bool canJoin) => _entry.Add([change], [EntryActions.SizeInEntry(change, new())], canJoin);
 
     private InternalRaftRequest Complete()
     {

@@ -22,6 +22,7 @@ public static class StoreReplay
         ArgumentNullException.ThrowIfNull(state);
         ulong start = state.Snapshot.Index;
         StoreView view = snapshot is null ? StoreView.Empty : new SnapshotReader(snapshot).ReadState(start);
+        var reader = new EntryReader();
         foreach (LogEntry entry in state.Entries.ToArray())
         {
             if (entry.Index <= start || entry.Index > state.HardState.Commit || entry.Type != EntryType.Normal || entry.Data.IsEmpty)
@@ -29,7 +30,7 @@ public static class StoreReplay
                 continue;
             }
 
-            if (!TryRead(entry, out InternalRaftRequest request, out string problem))
+            if (!TryRead(entry, reader, out InternalRaftRequest request, out string problem))
             {
                 rejected?.Invoke(entry.Index, problem);
                 continue;
@@ -50,11 +51,14 @@ public static class StoreReplay
     /// <param name="request">The request. Empty if the entry is invalid.</param>
     /// <param name="problem">The reason why the entry is invalid. Empty if it is valid.</param>
     /// <returns>True if the entry is valid.</returns>
-    public static bool TryRead(in LogEntry entry, out InternalRaftRequest request, out string problem)
+    public static bool TryRead(in LogEntry entry, out InternalRaftRequest request, out string problem) => TryRead(entry, null, out request, out problem);
+
+    // The caller of the public method may modify the objects, so they share nothing there.
+    private static bool TryRead(in LogEntry entry, EntryReader? reader, out InternalRaftRequest request, out string problem)
     {
         try
         {
-            request = EntryReader.Read(entry.Data.Span);
+            request = reader?.Read(entry.Data.Span) ?? InternalRaftRequest.Parser.ParseFrom(entry.Data.Span);
             problem = "";
             return true;
         }

@@ -1,25 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 using Google.Protobuf;
 using Swarm.Api;
-using Swarm.Api.Objects;
 
 namespace Swarm.Manager;
 
 /// <summary>Reads the content of a log entry. The result is equal to the result of the protobuf parser.</summary>
-/// <remarks>
-/// Each task contains the spec of its service. So an entry with many new tasks contains the same bytes many times. This type reads them
-/// only once, and these tasks share the spec. The protobuf parser reads all other content.
-/// </remarks>
-internal ref struct EntryReader
+/// <remarks>Tasks share their equal parts, also with tasks of earlier entries. Do not modify them. Not thread-safe.</remarks>
+internal sealed class EntryReader
 {
-    private ReadOnlySpan<byte> _specBytes;
-    private TaskSpec? _spec;
+    private readonly TaskDecoder _tasks = new();
 
     /// <summary>Reads an entry.</summary>
     /// <exception cref="InvalidProtocolBufferException">The entry has an invalid format.</exception>
-    public static InternalRaftRequest Read(ReadOnlySpan<byte> entry)
+    public InternalRaftRequest Read(ReadOnlySpan<byte> entry)
     {
-        var reader = default(EntryReader);
         var request = new InternalRaftRequest();
         var fields = new ProtobufFields(entry);
         while (fields.MoveNext())
@@ -30,7 +24,7 @@ internal ref struct EntryReader
             }
             else if (fields.IsMessage(InternalRaftRequest.ActionFieldNumber))
             {
-                request.Action.Add(reader.ReadAction(fields.Content));
+                request.Action.Add(ReadAction(fields.Content));
             }
             else
             {
@@ -49,41 +43,11 @@ internal ref struct EntryReader
             var kind = (StoreActionKind)fields.Value;
             if (fields.MoveNext() && fields.IsMessage(StoreAction.TaskFieldNumber) && fields.IsAtEnd)
             {
-                return new StoreAction { Action = kind, Task = ReadTask(fields.Content) };
+                return new StoreAction { Action = kind, Task = _tasks.Read(fields.Content) };
             }
         }
 
         return StoreAction.Parser.ParseFrom(action);
-    }
-
-    private ClusterTask ReadTask(ReadOnlySpan<byte> task)
-    {
-        var fields = new ProtobufFields(task);
-        while (fields.MoveNext())
-        {
-            if (fields.IsMessage(ClusterTask.SpecFieldNumber))
-            {
-                // The protobuf format allows a second spec. Then the parser must merge both.
-                var result = new ClusterTask();
-                result.MergeFrom(task[..fields.Start]);
-                result.MergeFrom(task[fields.End..]);
-                return result.Spec is null ? WithSpec(result, fields.Content) : ClusterTask.Parser.ParseFrom(task);
-            }
-        }
-
-        return ClusterTask.Parser.ParseFrom(task);
-    }
-
-    private ClusterTask WithSpec(ClusterTask task, ReadOnlySpan<byte> spec)
-    {
-        if (_spec is null || !spec.SequenceEqual(_specBytes))
-        {
-            _spec = TaskSpec.Parser.ParseFrom(spec);
-            _specBytes = spec;
-        }
-
-        task.Spec = _spec;
-        return task;
     }
 }
 
@@ -92,8 +56,13 @@ internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
 {
     private readonly ReadOnlySpan<byte> _message = message;
     private WireFormat.WireType _type;
-    private int _number;
     private int _content;
+
+    /// <summary>The number of the current field.</summary>
+    public int Number { get; private set; }
+
+    /// <summary>Whether the current field has a content. Otherwise it is a number.</summary>
+    public readonly bool HasContent => _type == WireFormat.WireType.LengthDelimited;
 
     /// <summary>The position of the current field.</summary>
     public int Start { get; private set; }
@@ -110,9 +79,9 @@ internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
     /// <summary>Whether all fields were found. False if the rest of the message is invalid.</summary>
     public readonly bool IsAtEnd => End == _message.Length;
 
-    public readonly bool IsNumber(int field) => _number == field && _type == WireFormat.WireType.Varint;
+    public readonly bool IsNumber(int field) => Number == field && _type == WireFormat.WireType.Varint;
 
-    public readonly bool IsMessage(int field) => _number == field && _type == WireFormat.WireType.LengthDelimited;
+    public readonly bool IsMessage(int field) => Number == field && HasContent;
 
     /// <summary>Moves to the next field. Returns false at the end, and if the next field is invalid.</summary>
     public bool MoveNext()
@@ -134,7 +103,7 @@ internal ref struct ProtobufFields(ReadOnlySpan<byte> message)
             return false; // No field of a log entry has another type.
         }
 
-        (_number, Start, End, Value) = ((int)(tag >> 3), End, at, value);
+        (Number, Start, End, Value) = ((int)(tag >> 3), End, at, value);
         return true;
     }
 

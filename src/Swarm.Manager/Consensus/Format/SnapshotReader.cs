@@ -20,7 +20,10 @@ public sealed class SnapshotReader(Stream content)
     /// <summary>Reads the objects. Call this method once.</summary>
     /// <returns>The objects, in the order of the snapshot. Each object is read when the caller requests it.</returns>
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
-    public IEnumerable<IStoreObject> ReadObjects()
+    public IEnumerable<IStoreObject> ReadObjects() => ReadObjects(tasks: null);
+
+    // The caller of the public method may modify the objects, so they share nothing there.
+    private IEnumerable<IStoreObject> ReadObjects(TaskDecoder? tasks)
     {
         while (_fields.TryNext(long.MaxValue, out ProtobufField field))
         {
@@ -35,7 +38,7 @@ public sealed class SnapshotReader(Stream content)
             {
                 if (item.IsMessage && SnapshotFields.Find(item.Number) is { } kind)
                 {
-                    yield return (IStoreObject)_fields.Read(item, kind.Parser);
+                    yield return (IStoreObject)_fields.Read(item, kind.Parser, item.Number == StoreSnapshot.TasksFieldNumber ? tasks : null);
                 }
                 else
                 {
@@ -45,7 +48,7 @@ public sealed class SnapshotReader(Stream content)
         }
     }
 
-    /// <summary>Reads the members of the Raft group, but no objects. Call this method instead of <see cref="ReadObjects"/>.</summary>
+    /// <summary>Reads the members of the Raft group, but no objects. Call this method instead of <see cref="ReadObjects()"/>.</summary>
     /// <returns>The members.</returns>
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
     public ClusterSnapshot ReadMembership()
@@ -64,7 +67,7 @@ public sealed class SnapshotReader(Stream content)
     /// <exception cref="InvalidDataException">The content is incomplete, or it is not a snapshot.</exception>
     /// <exception cref="Swarm.Core.SwarmException"><see cref="Swarm.Core.SwarmErrorCode.InvalidArgument"/>: the snapshot violates a rule of
     /// the store.</exception>
-    public StoreView ReadState(ulong index) => StoreView.FromObjects(index, ReadObjects());
+    public StoreView ReadState(ulong index) => StoreView.FromObjects(index, ReadObjects(new TaskDecoder()));
 
     private void ReadOther(ProtobufField field)
     {
@@ -146,8 +149,8 @@ internal sealed class ProtobufFieldReader(Stream content)
         return true;
     }
 
-    /// <summary>Reads the value of a field as a message.</summary>
-    public IMessage Read(ProtobufField field, MessageParser parser)
+    /// <summary>Reads the value of a field as a message. For a task, a decoder can replace the parser.</summary>
+    public IMessage Read(ProtobufField field, MessageParser parser, TaskDecoder? tasks = null)
     {
         if (field.Length > Array.MaxLength)
         {
@@ -162,7 +165,7 @@ internal sealed class ProtobufFieldReader(Stream content)
 
         try
         {
-            IMessage message = parser.ParseFrom(_buffer, _start, length);
+            IMessage message = tasks?.Read(_buffer.AsSpan(_start, length)) ?? parser.ParseFrom(_buffer, _start, length);
             _start += length;
             return message;
         }

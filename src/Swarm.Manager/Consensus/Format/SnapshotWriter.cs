@@ -3,6 +3,7 @@ using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Store;
+using Swarm.Store.Writer;
 using Extension = Swarm.Api.Objects.Extension;
 
 namespace Swarm.Manager;
@@ -23,6 +24,8 @@ internal static class SnapshotWriter
     /// <exception cref="InvalidOperationException">An object was modified at the same time. The content is not valid.</exception>
     public static void Write(Stream content, ClusterSnapshot membership, IStoreReader state, CancellationToken cancellationToken = default)
     {
+        var writer = new EntryWriter();
+
         // The length of all objects comes before the first object.
         long length = 0;
         foreach (SnapshotField field in SnapshotFields.All)
@@ -30,20 +33,20 @@ internal static class SnapshotWriter
             foreach (IStoreObject o in field.GetObjects(state))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                length += 1 + CodedOutputStream.ComputeMessageSize(o);
+                length += EntryActions.SizeOfField(writer.SizeOf(o));
             }
         }
 
         byte[] buffer = new byte[64 * 1024];
-        WriteMessage(content, ref buffer, Snapshot.MembershipFieldNumber, membership);
-        content.Write(buffer, 0, WriteHead(buffer, Snapshot.StoreFieldNumber, length));
+        WriteMessage(content, writer, ref buffer, Snapshot.MembershipFieldNumber, membership);
+        content.Write(buffer, 0, EntryWriter.WriteHead(buffer, Snapshot.StoreFieldNumber, length));
         long written = 0;
         foreach (SnapshotField field in SnapshotFields.All)
         {
             foreach (IStoreObject o in field.GetObjects(state))
             {
                 cancellationToken.ThrowIfCancellationRequested();
-                written += WriteMessage(content, ref buffer, field.Number, o);
+                written += WriteMessage(content, writer, ref buffer, field.Number, o);
             }
         }
 
@@ -55,32 +58,18 @@ internal static class SnapshotWriter
         }
     }
 
-    private static int WriteMessage(Stream content, ref byte[] buffer, int field, IMessage message)
+    private static int WriteMessage(Stream content, EntryWriter writer, ref byte[] buffer, int field, IMessage message)
     {
-        int size = message.CalculateSize();
+        int size = writer.SizeOf(message);
         if (buffer.Length - MaxHeadBytes < size)
         {
             buffer = new byte[size + MaxHeadBytes];
         }
 
-        int head = WriteHead(buffer, field, size);
-        message.WriteTo(buffer.AsSpan(head, size));
+        int head = EntryWriter.WriteHead(buffer, field, size);
+        writer.Write(message, buffer.AsSpan(head, size));
         content.Write(buffer, 0, head + size);
         return head + size;
-    }
-
-    // Writes the tag and the length of a field. All field numbers are below 16, so a tag has one byte.
-    private static int WriteHead(byte[] buffer, int field, long length)
-    {
-        buffer[0] = (byte)WireFormat.MakeTag(field, WireFormat.WireType.LengthDelimited);
-        int at = 1;
-        for (; length > 0x7f; length >>= 7)
-        {
-            buffer[at++] = (byte)(length | 0x80);
-        }
-
-        buffer[at++] = (byte)length;
-        return at;
     }
 }
 

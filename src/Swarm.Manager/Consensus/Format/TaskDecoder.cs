@@ -1,0 +1,199 @@
+// SPDX-License-Identifier: Apache-2.0
+using System.Numerics;
+using System.Runtime.InteropServices;
+using System.Text;
+using Google.Protobuf;
+using Google.Protobuf.WellKnownTypes;
+using Swarm.Api;
+using Swarm.Api.Objects;
+
+namespace Swarm.Manager;
+
+/// <summary>Reads tasks from a log or a snapshot. The result is equal to the result of the protobuf parser. Not thread-safe.</summary>
+/// <remarks>
+/// Most bytes of a task are equal in many tasks: the spec, the labels, the networks and some times. This class parses them once, and the
+/// tasks share the result. So do not modify the tasks. The protobuf parser reads a message that has rare fields or an unusual order.
+/// </remarks>
+internal sealed class TaskDecoder
+{
+    private const int Slots = 4096;
+    private const int MaxCachedBytes = 2 * 1024 * 1024;
+
+    // The tasks share the empty collections of this task.
+    private readonly ClusterTask _empty = new();
+
+    // The hash of the bytes selects the slot. New bytes replace the earlier bytes of their slot.
+    private (byte[]? Bytes, object? Value)[]? _cache;
+    private int _cachedBytes;
+
+    /// <summary>Reads a task.</summary>
+    /// <exception cref="InvalidProtocolBufferException">The task has an invalid format.</exception>
+    public ClusterTask Read(ReadOnlySpan<byte> bytes)
+    {
+        ClusterTask task = _empty.ShallowCopy();
+        var field = new ProtobufFields(bytes);
+        for (int last = 0; field.MoveNext(); last = field.Number)
+        {
+            // A field can appear twice. Then the parser must merge both values.
+            switch (field.Number > last || field.Number == ClusterTask.NetworksFieldNumber ? field.Number : 0, field.HasContent)
+            {
+                case (ClusterTask.IdFieldNumber, true) when Ascii.IsValid(field.Content):
+                    task.Id = Encoding.ASCII.GetString(field.Content);
+                    break;
+                case (ClusterTask.MetaFieldNumber, true):
+                    task.Meta = ReadMeta(field.Content);
+                    break;
+                case (ClusterTask.SpecFieldNumber, true):
+                    task.Spec = Share(field, TaskSpec.Parser);
+                    break;
+                case (ClusterTask.ServiceIdFieldNumber, true) when Ascii.IsValid(field.Content):
+                    task.ServiceId = ShareText(field);
+                    break;
+                case (ClusterTask.SlotFieldNumber, false):
+                    task.Slot = field.Value;
+                    break;
+                case (ClusterTask.NodeIdFieldNumber, true) when Ascii.IsValid(field.Content):
+                    task.NodeId = Encoding.ASCII.GetString(field.Content); // Many nodes would fill the cache. The store shares their ids.
+                    break;
+                case (ClusterTask.AnnotationsFieldNumber, true):
+                    task.Annotations = Share(field, Annotations.Parser);
+                    break;
+                case (ClusterTask.ServiceAnnotationsFieldNumber, true):
+                    task.ServiceAnnotations = Share(field, Annotations.Parser);
+                    break;
+                case (ClusterTask.StatusFieldNumber, true):
+                    task.Status = ReadStatus(field.Content);
+                    break;
+                case (ClusterTask.DesiredStateFieldNumber, false):
+                    task.DesiredState = (TaskState)field.Value;
+                    break;
+                case (ClusterTask.NetworksFieldNumber, true) when last <= field.Number:
+                    task = task.WithNetworks([.. task.Networks, ReadAttachment(field.Content)]);
+                    break;
+                case (ClusterTask.EndpointFieldNumber, true):
+                    task.Endpoint = Share(field, Endpoint.Parser);
+                    break;
+                case (ClusterTask.LogDriverFieldNumber, true):
+                    task.LogDriver = Share(field, Driver.Parser);
+                    break;
+                case (ClusterTask.SpecVersionFieldNumber, true):
+                    task.SpecVersion = Share(field, ObjectVersion.Parser);
+                    break;
+                case (ClusterTask.JobIterationFieldNumber, true):
+                    task.JobIteration = Share(field, ObjectVersion.Parser);
+                    break;
+                default:
+                    return ClusterTask.Parser.ParseFrom(bytes);
+            }
+        }
+
+        return field.IsAtEnd ? task : ClusterTask.Parser.ParseFrom(bytes);
+    }
+
+    private Meta ReadMeta(ReadOnlySpan<byte> bytes)
+    {
+        var meta = new Meta();
+        var field = new ProtobufFields(bytes);
+        for (int last = 0; field.MoveNext(); last = field.Number)
+        {
+            switch (field.Number > last && field.HasContent ? field.Number : 0)
+            {
+                case Meta.VersionFieldNumber:
+                    meta.Version = Share(field, ObjectVersion.Parser);
+                    break;
+                case Meta.CreatedAtFieldNumber:
+                    meta.CreatedAt = Share(field, Timestamp.Parser);
+                    break;
+                case Meta.UpdatedAtFieldNumber:
+                    meta.UpdatedAt = Share(field, Timestamp.Parser);
+                    break;
+                default:
+                    return Meta.Parser.ParseFrom(bytes);
+            }
+        }
+
+        return field.IsAtEnd ? meta : Meta.Parser.ParseFrom(bytes);
+    }
+
+    private ClusterTaskStatus ReadStatus(ReadOnlySpan<byte> bytes)
+    {
+        var status = new ClusterTaskStatus();
+        var field = new ProtobufFields(bytes);
+        for (int last = 0; field.MoveNext(); last = field.Number)
+        {
+            switch (field.Number > last ? field.Number : 0, field.HasContent)
+            {
+                case (0, _):
+                    return ClusterTaskStatus.Parser.ParseFrom(bytes);
+                case (ClusterTaskStatus.MessageFieldNumber, true) when Ascii.IsValid(field.Content):
+                    status.Message = ShareText(field);
+                    break;
+                case (ClusterTaskStatus.PortStatusFieldNumber, true):
+                    status.PortStatus = Share(field, PortStatus.Parser);
+                    break;
+                case (ClusterTaskStatus.AppliedByFieldNumber, true) when Ascii.IsValid(field.Content):
+                    status.AppliedBy = ShareText(field);
+                    break;
+                case (ClusterTaskStatus.AppliedAtFieldNumber, true):
+                    status.AppliedAt = Share(field, Timestamp.Parser);
+                    break;
+                default:
+                    status.MergeFrom(bytes[field.Start..field.End]);
+                    break;
+            }
+        }
+
+        return field.IsAtEnd ? status : ClusterTaskStatus.Parser.ParseFrom(bytes);
+    }
+
+    private NetworkAttachment ReadAttachment(ReadOnlySpan<byte> bytes)
+    {
+        var field = new ProtobufFields(bytes);
+        if (field.MoveNext() && field.IsMessage(NetworkAttachment.NetworkFieldNumber)
+            && NetworkAttachment.Parser.ParseFrom(bytes[field.End..]) is { Network: null } attachment)
+        {
+            attachment.Network = Share(field, Network.Parser);
+            return attachment;
+        }
+
+        return NetworkAttachment.Parser.ParseFrom(bytes);
+    }
+
+    private T Share<T>(in ProtobufFields field, MessageParser<T> parser)
+        where T : class, IMessage<T> =>
+        Find<T>(field.Content, field.Number, out int slot) ?? Add(slot, field.Content, parser.ParseFrom(field.Content));
+
+    private string ShareText(in ProtobufFields field) =>
+        Find<string>(field.Content, field.Number, out int slot) ?? Add(slot, field.Content, Encoding.ASCII.GetString(field.Content));
+
+    // Different fields can have the same bytes, for example if they are empty. Their numbers give them different slots.
+    private T? Find<T>(ReadOnlySpan<byte> bytes, int number, out int slot)
+        where T : class
+    {
+        uint hash = (uint)number;
+        foreach (ulong word in MemoryMarshal.Cast<byte, ulong>(bytes))
+        {
+            hash = BitOperations.Crc32C(hash, word);
+        }
+
+        foreach (byte rest in bytes[(bytes.Length & ~7)..])
+        {
+            hash = BitOperations.Crc32C(hash, rest);
+        }
+
+        slot = (int)(hash % Slots);
+        return _cache?[slot] is (var known, T value) && bytes.SequenceEqual(known) ? value : null;
+    }
+
+    private T Add<T>(int slot, ReadOnlySpan<byte> bytes, T value)
+    {
+        if (_cache is null || _cachedBytes > MaxCachedBytes)
+        {
+            (_cache, _cachedBytes) = (new (byte[]?, object?)[Slots], 0);
+        }
+
+        _cachedBytes += bytes.Length - (_cache[slot].Bytes?.Length ?? 0);
+        _cache[slot] = (bytes.ToArray(), value);
+        return value;
+    }
+}
