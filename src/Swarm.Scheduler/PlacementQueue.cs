@@ -15,10 +15,18 @@ namespace Swarm.Scheduler;
 /// </remarks>
 public sealed class PlacementQueue
 {
+    // A new explanation checks all nodes. With more nodes, it waits for a delay, so that its cost per second stays the same.
+    private const int MaxNodesWithoutDelay = 100;
+    private static readonly TimeSpan RefreshDelayPerNode = TimeSpan.FromMicroseconds(200);
+
     private readonly PlacementOptions _options;
     private readonly TaskPlacer _placer;
     private readonly PendingGroups _pending = new();
     private readonly SortedDictionary<string, NodeChangeKinds> _changed = new(StringComparer.Ordinal);
+
+    // In the current run, only these nodes can be suitable for a group.
+    private readonly Dictionary<TaskGroup, List<NodeInfo>> _onlyNodes = [];
+    private int _refreshesLeft;
 
     /// <summary>Creates an empty queue.</summary>
     /// <param name="options">The options, with the plugins. Null means the defaults.</param>
@@ -43,6 +51,11 @@ public sealed class PlacementQueue
         get => _placer.Objects;
         set => _placer.Objects = value;
     }
+
+    /// <summary>Gets the time from which <see cref="Run"/> updates the old explanations. Null if no update is delayed.</summary>
+    internal DateTimeOffset? NextRefresh { get; private set; }
+
+    private bool DelaysRefresh => Nodes.Count > MaxNodesWithoutDelay;
 
     /// <summary>Gets the reason why a task is pending.</summary>
     /// <param name="taskId">The id of the task.</param>
@@ -128,6 +141,10 @@ public sealed class PlacementQueue
     /// Schedules the tasks that are due. Services with a higher priority are first (<see cref="PlacementLabels.Priority"/>). If the
     /// priorities are equal, tasks with a preassigned node are first, then older tasks.
     /// </summary>
+    /// <remarks>
+    /// With more than 100 nodes, a later run updates the reasons of waiting tasks after a node has changed. The delay is 1 s for each 5,000
+    /// nodes. A suitable node gets its tasks without a delay.
+    /// </remarks>
     /// <param name="now">The current time.</param>
     /// <param name="commit">
     /// Receives each decision: a node, or a new reason why no node is suitable. It can report its changes to the queue immediately or
@@ -154,6 +171,7 @@ public sealed class PlacementQueue
             RetryGroupsRejectedBy(ClusterVolumeFilter.PluginName);
         }
 
+        _onlyNodes.Clear();
         FindHelpedGroups(trySkip);
         while (_pending.FirstDue is { } group)
         {
@@ -163,7 +181,19 @@ public sealed class PlacementQueue
             }
         }
 
-        for (int i = 0; i < _options.RefreshesPerRun && _pending.Waiting.Outdated is { } group; i++)
+        return Refresh(now, commit, trySkip);
+    }
+
+    /// <summary>Updates old explanations. Returns true if the next run must continue.</summary>
+    private bool Refresh(DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, Func<ClusterTask, Exception, bool>? trySkip)
+    {
+        if (!DelaysRefresh || now >= NextRefresh)
+        {
+            // The count ends the updates, also if nodes change before each run.
+            (_refreshesLeft, NextRefresh) = (_pending.Waiting.Count, null);
+        }
+
+        for (int i = 0; i < _options.RefreshesPerRun && _refreshesLeft > 0 && _pending.Waiting.Outdated is { } group; i++, _refreshesLeft--)
         {
             if (!RunOrSkip(group, now, commit, trySkip))
             {
@@ -171,7 +201,19 @@ public sealed class PlacementQueue
             }
         }
 
-        return _pending.Waiting.Outdated is not null;
+        if (_pending.Waiting.Outdated is null)
+        {
+            (_refreshesLeft, NextRefresh) = (0, null);
+            return false;
+        }
+
+        if (!DelaysRefresh || _refreshesLeft > 0)
+        {
+            return true;
+        }
+
+        NextRefresh ??= now + (RefreshDelayPerNode * Nodes.Count);
+        return false;
     }
 
     private void RetryGroupsRejectedBy(string plugin)
@@ -228,9 +270,12 @@ public sealed class PlacementQueue
 
         List<TaskGroup> helped = [.. _changed.Keys.SelectMany(id => _pending.Waiting.WaitingFor(id))];
         List<TaskGroup> skipped = [];
+
+        // An old explanation does not list all filters that reject nodes now.
+        bool canAllHelp = DelaysRefresh && _pending.Waiting.Outdated is not null;
         foreach ((NodeChangeKinds remedies, LinkedList<TaskGroup> groups) in _pending.Waiting.ByRemedies)
         {
-            if (groups.Count == 0 || FindChangedNodes(remedies) is not { Count: > 0 } nodes)
+            if (groups.Count == 0 || FindChangedNodes(canAllHelp ? NodeChangeKinds.All : remedies) is not { Count: > 0 } nodes)
             {
                 continue;
             }
@@ -242,6 +287,12 @@ public sealed class PlacementQueue
                     if (_placer.FitsAny(group.First!, nodes))
                     {
                         helped.Add(group);
+
+                        // Preferences compare the tasks on all nodes, unless there is no choice.
+                        if (DelaysRefresh && (nodes.Count == 1 || PreferenceTree.LabelsOf(group.First!).Count == 0))
+                        {
+                            _onlyNodes[group] = nodes;
+                        }
                     }
                     else
                     {
@@ -305,7 +356,13 @@ public sealed class PlacementQueue
             return result;
         }
 
-        PlacementFailure? failure = group.NodeId.Length > 0 ? Confirm(group, now, Commit) : _placer.Place(() => group.First, now, Commit);
+        _onlyNodes.Remove(group, out List<NodeInfo>? only);
+        PlacementFailure? failure = group.NodeId.Length > 0 ? Confirm(group, now, Commit) : _placer.Place(() => group.First, now, Commit, only);
+        if (only is not null && !stopped && !group.IsEmpty)
+        {
+            _pending.SetWaiting(group, isExplained: false);
+        }
+
         return !stopped && (failure is null || ReportFailure(group, failure, commit));
     }
 

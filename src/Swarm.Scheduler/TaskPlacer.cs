@@ -93,8 +93,10 @@ public sealed class TaskPlacer
     /// <param name="getNext">Gets the next task. Null if there is none. It is called after the previous task was committed.</param>
     /// <param name="now">The current time.</param>
     /// <param name="commit">Receives each placement.</param>
-    /// <returns>The reason why the last task got no node. Otherwise null.</returns>
-    internal PlacementFailure? Place(Func<ClusterTask?> getNext, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit)
+    /// <param name="only">The nodes to check, without placement preferences. Null means all nodes.</param>
+    /// <returns>The reason why the last task got no node, if all nodes were checked. Otherwise null.</returns>
+    internal PlacementFailure? Place(
+        Func<ClusterTask?> getNext, DateTimeOffset now, Func<PlacementDecision, PlacementResult> commit, List<NodeInfo>? only = null)
     {
         if (getNext() is not { } first)
         {
@@ -104,13 +106,15 @@ public sealed class TaskPlacer
         var context = new PlacementContext(first, Objects);
         var group = new GroupContext(Nodes, Plugins, context, now);
         IReadOnlyList<NodeAttribute> labels = PreferenceTree.LabelsOf(first);
-        ICandidates candidates = labels.Count > 0 ? new PreferenceTree(group, labels) : group.Rank(CandidateOrder.Of(group), []);
+        ICandidates candidates = only is not null ? group.Rank([], only)
+            : labels.Count > 0 ? new PreferenceTree(group, labels)
+            : group.Rank(CandidateOrder.Of(group), []);
         ClusterTask task = first;
         while (true)
         {
             if (candidates.Take() is not { } node)
             {
-                return group.Explain();
+                return only is null ? group.Explain() : null;
             }
 
             PlacementDecision decision = Decide(task, node, context);

@@ -60,6 +60,75 @@ public sealed class PlacementCostTests
         Assert.InRange(Measure(20_000), 1, 2 * Measure(500));
     }
 
+    [Theory]
+    [InlineData(1_000)]
+    [InlineData(10_000)]
+    public void Run_NodesJoinWhileTasksWait_ChecksOnlyTheseNodes_AndUpdatesTheReasonLater(int count)
+    {
+        var filter = new CheckCounter();
+        PlacementQueue queue = CreateFullCluster(count, filter);
+        Array.ForEach(Tasks("t", 11, Make.Reserving(1)), t => queue.TaskChanged(t, Make.Now));
+        Run(queue, Make.Now);
+        filter.Checks = 0;
+
+        for (int i = 0; i < 10; i++)
+        {
+            // The old reason does not contain nodes that are not ready.
+            queue.NodeChanged(Make.Node($"new{i}", cpus: 1, with: static n => n.Status.State = NodeStatus.Types.State.Unknown));
+            Assert.Empty(Run(queue, Make.Now));
+            queue.NodeChanged(Make.Node($"new{i}", cpus: 1));
+            Assert.Equal($"new{i}", Assert.Single(Run(queue, Make.Now)).NodeId);
+        }
+
+        Assert.InRange(filter.Checks, 10, 30);
+        Assert.Equal(Make.Now.AddMicroseconds(200 * (count + 1)), queue.NextRefresh);
+        Assert.Equal($"insufficient-resources={count + 10}", Assert.Single(Run(queue, queue.NextRefresh!.Value)).Failure!.Code);
+        Assert.Null(queue.NextRefresh);
+    }
+
+    [Fact]
+    public void Run_NodesChangeBeforeEachRun_UpdatesEachReasonOnceForEachDelay()
+    {
+        PlacementQueue queue = CreateFullCluster(200, new CheckCounter());
+        for (int i = 0; i < 40; i++)
+        {
+            queue.TaskChanged(Make.Pending($"t{i}", $"service{i}", with: Make.Reserving(1)), Make.Now);
+        }
+
+        Run(queue, Make.Now);
+        List<string> updated = [];
+        for (int i = 0; i < 10; i++)
+        {
+            queue.NodeChanged(Make.Node($"new{i}", cpus: 0));
+            updated.AddRange(Run(queue, i == 0 ? Make.Now : Make.Now.AddSeconds(1)).Select(static d => d.Task.Id));
+        }
+
+        Assert.Equal((40, 40), (updated.Count, updated.Distinct().Count()));
+        Assert.NotNull(queue.NextRefresh);
+    }
+
+    private static PlacementQueue CreateFullCluster(int nodes, CheckCounter filter)
+    {
+        var queue = new PlacementQueue(new PlacementOptions { Plugins = [filter, .. PlacementPlugins.Default] });
+        for (int i = 0; i < nodes; i++)
+        {
+            queue.NodeChanged(Make.Node($"n{i}", cpus: 0));
+        }
+
+        return queue;
+    }
+
+    private static List<PlacementDecision> Run(PlacementQueue queue, DateTimeOffset now)
+    {
+        List<PlacementDecision> decisions = [];
+        queue.Run(now, decision =>
+        {
+            decisions.Add(decision);
+            return PlacementResult.Applied;
+        });
+        return decisions;
+    }
+
     private static ClusterTask[] Tasks(string prefix, int count, Action<ClusterTask>? with = null) =>
         [.. Enumerable.Range(1, count).Select(i => Make.Pending(prefix + i, slot: (ulong)i, with: with))];
 
@@ -75,5 +144,18 @@ public sealed class PlacementCostTests
         }
 
         return min;
+    }
+
+    private sealed class CheckCounter : IFilterPlugin
+    {
+        public string Name => "counter";
+
+        public int Checks { get; set; }
+
+        public string? Filter(PlacementContext context, NodeInfo node)
+        {
+            Checks++;
+            return null;
+        }
     }
 }

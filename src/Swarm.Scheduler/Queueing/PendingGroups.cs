@@ -87,10 +87,12 @@ internal sealed class PendingGroups
     }
 
     /// <summary>Lets a group wait, because no node was suitable.</summary>
-    public void SetWaiting(TaskGroup group)
+    /// <param name="group">The group.</param>
+    /// <param name="isExplained">False if the group still has an old explanation.</param>
+    public void SetWaiting(TaskGroup group, bool isExplained = true)
     {
         Leave(group);
-        Waiting.Add(group);
+        Waiting.Add(group, isExplained);
     }
 
     private void Leave(TaskGroup group)

@@ -12,6 +12,9 @@ internal sealed class WaitingGroups
     private readonly LinkedList<TaskGroup> _byExplanation = new();
     private long _nodeChanges;
 
+    /// <summary>The number of groups that wait for any node.</summary>
+    public int Count => _byExplanation.Count;
+
     /// <summary>The groups that wait for any node, by the kinds of node changes that can help them.</summary>
     public IEnumerable<KeyValuePair<NodeChangeKinds, LinkedList<TaskGroup>>> ByRemedies => _byRemedies;
 
@@ -31,7 +34,7 @@ internal sealed class WaitingGroups
     /// <summary>Reports that a node changed or was removed. Then all explanations are outdated.</summary>
     public void NodeChanged() => _nodeChanges++;
 
-    public void Add(TaskGroup group)
+    public void Add(TaskGroup group, bool isExplained)
     {
         if (group.NodeId.Length > 0)
         {
@@ -39,8 +42,11 @@ internal sealed class WaitingGroups
             return;
         }
 
-        group.ExplainedAt = _nodeChanges;
-        group.Places = (ListOf(_byRemedies, group.Failure?.Remedies ?? NodeChangeKinds.All).AddLast(group), _byExplanation.AddLast(group));
+        group.HasOldFailure |= !isExplained;
+        group.ExplainedAt = isExplained ? _nodeChanges : -1;
+        group.Places = (
+            ListOf(_byRemedies, group.Failure?.Remedies ?? NodeChangeKinds.All).AddLast(group),
+            isExplained ? _byExplanation.AddLast(group) : _byExplanation.AddFirst(group));
     }
 
     /// <summary>Removes a group. Does nothing if the group is not here.</summary>

@@ -96,7 +96,13 @@ internal sealed class SchedulingController : IController
         }
 
         _queue.Objects = new ObjectReader(context.Head);
-        return _queue.Run(context.Now, decision => Commit(context, decision), context.TrySkip);
+        bool hasWork = _queue.Run(context.Now, decision => Commit(context, decision), context.TrySkip);
+        if (_queue.NextRefresh is { } due)
+        {
+            context.SetTimer("reasons", due);
+        }
+
+        return hasWork;
     }
 
     private static PlacementResult Commit(IControllerContext context, PlacementDecision decision)
