@@ -27,10 +27,12 @@ internal sealed class LoadTable
     private readonly SortedDictionary<string, (LoadValue Value, DateTimeOffset At)> _values = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (ServiceTraffic Traffic, ulong Version, DateTimeOffset At)> _traffic = new(StringComparer.Ordinal);
 
-    // Each report updates these results. They are computed again only for other node states, or for another version.
+    // Each report and each change of a node updates these sets. They are computed again only for another version.
     private SilentNodes? _silent;
     private SilentNodes? _silentForVersion;
-    private (NodeSets? Nodes, DateTimeOffset Until) _lostClients;
+
+    // Null after a change of a DOWN node.
+    private DateTimeOffset? _lostClientsUntil;
 
     /// <summary>Stores the report of a node. Ignores sources that the service does not use, and everything that this node cannot know.</summary>
     /// <returns>The traffic that was accepted, or null.</returns>
@@ -49,7 +51,7 @@ internal sealed class LoadTable
             bool hasChanged = traffic.OpenConnections > 0 ? _nodesWithConnections.Add(nodeId) : _nodesWithConnections.Remove(nodeId);
             if (hasChanged && _downSince.ContainsKey(nodeId))
             {
-                _lostClients = default;
+                _lostClientsUntil = null;
             }
         }
 
@@ -68,18 +70,32 @@ internal sealed class LoadTable
         return traffic;
     }
 
+    /// <summary>Processes a change of the sets of nodes.</summary>
+    public void OnNodeChanged(string nodeId, NodeSets nodes)
+    {
+        SetReported(nodeId, _traffic.TryGetValue(nodeId, out var last) ? last.Version : null);
+        if (nodes.Down.Contains(nodeId) || _downSince.Remove(nodeId))
+        {
+            _lostClientsUntil = null;
+        }
+
+        if (!nodes.Up.Contains(nodeId) && !nodes.Down.Contains(nodeId))
+        {
+            _nodesWithConnections.Remove(nodeId);
+        }
+    }
+
     /// <summary>Gets whether a DOWN node can still have clients of the service. Its time starts with the first call that finds it DOWN.</summary>
     public bool HasLostClients(NodeSets nodes, DateTimeOffset now)
     {
-        if (_lostClients.Nodes != nodes)
+        if (_lostClientsUntil is null)
         {
-            _nodesWithConnections.RemoveWhere(id => !nodes.Up.Contains(id) && !nodes.Down.Contains(id));
             _downSince = nodes.Down.ToDictionary(static id => id, id => _downSince.GetValueOrDefault(id, now), StringComparer.Ordinal);
             IEnumerable<DateTimeOffset> ends = _downSince.Select(d => d.Value + (_nodesWithConnections.Contains(d.Key) ? DownTimeWithConnections : DownTime));
-            _lostClients = (nodes, ends.DefaultIfEmpty().Max());
+            _lostClientsUntil = ends.DefaultIfEmpty().Max();
         }
 
-        return now < _lostClients.Until;
+        return now < _lostClientsUntil;
     }
 
     /// <summary>Deletes the reports that are too old.</summary>
@@ -140,7 +156,7 @@ internal sealed class LoadTable
 
     private SilentNodes Refresh(SilentNodes? known, NodeSets nodes, ulong? version)
     {
-        if (known is not null && known.Nodes == nodes && known.Version == version)
+        if (known is not null && known.Version == version)
         {
             return known;
         }
@@ -185,14 +201,12 @@ internal sealed class LoadTable
 
     private sealed class SilentNodes(NodeSets nodes, ulong? version)
     {
-        public NodeSets Nodes { get; } = nodes;
-
         public ulong? Version { get; } = version;
 
         public SortedSet<string> Ids { get; } = new(StringComparer.Ordinal);
 
         // The version is null if the node has no report.
         public void SetReported(string nodeId, ulong? reported) =>
-            _ = Nodes.Up.Contains(nodeId) && (reported is null || (Version ?? reported) != reported) ? Ids.Add(nodeId) : Ids.Remove(nodeId);
+            _ = nodes.Up.Contains(nodeId) && (reported is null || (Version ?? reported) != reported) ? Ids.Add(nodeId) : Ids.Remove(nodeId);
     }
 }

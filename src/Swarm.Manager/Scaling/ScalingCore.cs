@@ -13,7 +13,7 @@ namespace Swarm.Manager;
 /// The deterministic state machine that scales services. It selects what the nodes measure, passes their reports to an
 /// <see cref="Autoscaler"/> for each service, and stops and wakes services. All state belongs to one leadership term. Not thread-safe.
 /// </summary>
-/// <param name="read">Gets the committed state. So changes of tasks and nodes cause no work between two decisions.</param>
+/// <param name="read">Gets the committed state. So changes of tasks cause no work between two decisions.</param>
 internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
 {
     /// <summary>The time between two decisions. It is also the time that nodes have to confirm that a service has no clients.</summary>
@@ -27,7 +27,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
     private ScaledServices? _published;
     private bool _isLeader;
 
-    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Service];
+    public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node, ObjectKind.Service];
 
     public DateTimeOffset? NextTimer { get; private set; }
 
@@ -37,6 +37,11 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
     {
         StopLeading();
         _isLeader = true;
+        foreach (Node node in view.All<Node>())
+        {
+            _nodes.Set(node.Id, node);
+        }
+
         foreach (Service service in view.All<Service>())
         {
             Track(service, now);
@@ -60,8 +65,10 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             return;
         }
 
+        bool hasChanged = false;
         foreach (StoreChange change in changes)
         {
+            hasChanged |= change.Subject is Service;
             if (change.New is Service service)
             {
                 Track(service, now);
@@ -70,9 +77,19 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             {
                 _services.Remove(removed.Id);
             }
+            else if (change.Subject is Node node && _nodes.Set(node.Id, change.New as Node))
+            {
+                foreach (Entry entry in _services.Values)
+                {
+                    entry.Loads.OnNodeChanged(node.Id, _nodes);
+                }
+            }
         }
 
-        Publish(now);
+        if (hasChanged)
+        {
+            Publish(now);
+        }
     }
 
     public void OnTimer(DateTimeOffset now)
@@ -102,7 +119,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
                 ServiceTraffic? traffic = entry.Loads.Add(nodeId, load, entry.Service.Spec, entry.Settings, state, now);
                 entry.WasUsed |= traffic is { WasUsed: true } or { OpenConnections: > 0 } or { IsClientWaiting: true };
                 entry.IsClientWaiting |= traffic?.IsClientWaiting == true;
-                hasChanged |= StopOrWake(entry, state, now);
+                hasChanged |= StopOrWake(entry, now);
             }
         }
 
@@ -118,7 +135,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         if (_services.TryGetValue(serviceId, out Entry? entry))
         {
             entry.IsWriting = false;
-            if (isWritten && StopOrWake(entry, read(), now))
+            if (isWritten && StopOrWake(entry, now))
             {
                 Publish(now);
             }
@@ -154,7 +171,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         entry.Loads.Expire(now);
         ClusterTask[] tasks = [.. state.TasksByService(entry.Service.Id).Where(static t => t.DesiredState <= TaskState.Running)];
         ClusterTask[] running = [.. tasks.Where(static t => t.ObservedState() == TaskState.Running)];
-        SortedSet<string> silent = settings.CountsConnections ? entry.Loads.FindSilent(GetNodes(state)) : [];
+        SortedSet<string> silent = settings.CountsConnections ? entry.Loads.FindSilent(_nodes) : [];
         (SourceLoad Load, string? Error)[] loads = [.. settings.Targets.Select(t => entry.Loads.Read(t, settings, running, silent.Count))];
         SetProblem(entry, FindProblem(tasks, loads, silent.Min is { } first ? state.Get<Node>(first) : null), state, now);
 
@@ -168,7 +185,7 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         bool isStarting = running.Length == 0 && tasks.Any(static t => RestartBackoff.GetRestarts(t) == 0 && !t.ObservedState().IsTerminal());
 
         // A service that is still closed has waited too long for a node.
-        bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(GetNodes(state), now))
+        bool isInUse = (settings.Min == 0 && entry.Loads.HasLostClients(_nodes, now))
             || entry.WasUsed || silent.Count > 0 || isStarting || entry.IsClosed;
 
         // Failed tasks never report values. Without clients, they count as idle.
@@ -183,12 +200,12 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
         }
         else if (current == 0)
         {
-            StopOrWake(entry, state, now);
+            StopOrWake(entry, now);
         }
     }
 
     // Returns true if the service has returned to the balancers.
-    private bool StopOrWake(Entry entry, IStoreReader state, DateTimeOffset now)
+    private bool StopOrWake(Entry entry, DateTimeOffset now)
     {
         if (entry.IsWriting)
         {
@@ -213,15 +230,13 @@ internal sealed class ScalingCore(Func<IStoreReader> read) : IReactorCore
             return true;
         }
 
-        if (entry.IsClosed && entry.Loads.FindSilent(GetNodes(state), entry.TargetsVersion).Count == 0 && !entry.Loads.HasLostClients(GetNodes(state), now))
+        if (entry.IsClosed && entry.Loads.FindSilent(_nodes, entry.TargetsVersion).Count == 0 && !entry.Loads.HasLostClients(_nodes, now))
         {
             Scale(entry, 0, $"no clients and no work for {Specs.GoDuration.Format(entry.Settings.Window)}", now);
         }
 
         return false;
     }
-
-    private NodeSets GetNodes(IStoreReader state) => _nodes = _nodes.Update(state);
 
     private void Scale(Entry entry, int replicas, string reason, DateTimeOffset now)
     {

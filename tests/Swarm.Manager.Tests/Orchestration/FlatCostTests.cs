@@ -68,6 +68,17 @@ public sealed class FlatCostTests
         Assert.InRange(reads.Count, 1, 4);
     }
 
+    [Fact]
+    public void Reason_NodeChangesInALargeCluster_FollowsWithoutAnotherChange()
+    {
+        using var c = new LargeCluster(nodes: 200);
+        c.Step("a task waits", Create("waiting", TestSpecs.Replicated("waiting", 1, static s => s.Constrain("node.labels.zone==none"))));
+        c.Step("a node is paused", static tx =>
+            Change<Node>(tx, "n0000003", static n => n.WithSpec(n.Spec.WithAvailability(NodeSpec.Types.Availability.Pause))));
+
+        Assert.Contains("on 199 nodes", Assert.Single(c.State.TasksByService("waiting")).Status.Err, StringComparison.Ordinal);
+    }
+
     private static Dictionary<string, (long Reads, long Bytes)> Measure(int nodes)
     {
         // This id is the last in the table, so that a search in all nodes does not end early.
@@ -95,7 +106,7 @@ public sealed class FlatCostTests
 
         c.Step("a secret is created", static tx => tx.Create(TestObjects.Secret("secret")));
         ServiceSpec spec = TestSpecs.Replicated("small", 1, static s => s.Task.Container.Secrets.Add(new SecretReference { SecretId = "secret" }));
-        c.Step("a service is created", tx => tx.Create(new Service { Id = "small", SpecVersion = new ObjectVersion { Index = 1 }, Spec = spec }));
+        c.Step("a service is created", Create("small", spec));
         c.Step("a secret changes", static tx => Change<Secret>(tx, "secret", static s => s.WithSpec(TestObjects.Secret("secret", size: 4).Spec)));
         c.Step("a service is updated", tx =>
             Change<Service>(tx, "small", s => s.WithSpec(spec.WithImage("web:2")).WithSpecVersion(new ObjectVersion { Index = 2 })));
@@ -106,8 +117,17 @@ public sealed class FlatCostTests
 
         c.EndRootChange();
         c.Step("a node goes DOWN after a change of the root", Report("n0000006", NodeState.Down));
+
+        // The first decision lists the nodes that have not reported their connections.
+        const string FirstDecision = "a service starts to scale";
+        c.Step(FirstDecision, Create("scaled", TestSpecs.Replicated("scaled", 0, static s => s.Annotations.Labels[ScalingSettings.ReplicasLabel] = "0..1")));
+        c.Steps.Remove(FirstDecision);
+        c.Step("a node goes DOWN while a service scales to zero", Report("n0000008", NodeState.Down));
         return c.Steps;
     }
+
+    private static Action<IStoreTransaction> Create(string id, ServiceSpec spec) =>
+        tx => tx.Create(new Service { Id = id, SpecVersion = new ObjectVersion { Index = 1 }, Spec = spec });
 
     private static Action<IStoreTransaction> Report(string id, NodeState state, NodeDescription? description = null) =>
         new DispatcherCommand.WriteNodes([new DispatcherCommand.NodeWrite(id, state, "", null, description)]).Apply;

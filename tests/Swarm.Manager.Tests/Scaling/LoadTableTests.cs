@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 using Swarm.Api;
 using Swarm.Api.Ext;
+using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Orchestration.Tests.Support;
 
@@ -20,7 +21,7 @@ public sealed class LoadTableTests : IAsyncDisposable
         Task = new TaskSpec { Container = new ContainerSpec { Image = "shop" } },
     };
 
-    private NodeSets _nodes = new();
+    private readonly NodeSets _nodes = new();
 
     public ValueTask DisposeAsync() => _world.DisposeAsync();
 
@@ -54,7 +55,7 @@ public sealed class LoadTableTests : IAsyncDisposable
     }
 
     [Fact]
-    public void FindSilent_FollowsReportsAndNodes_AndKeepsItsSetWhileTheNodesAreTheSame()
+    public void FindSilent_FollowsReportsAndNodes_AndKeepsItsSet()
     {
         _world.AddNodes(2);
         SortedSet<string> first = _table.FindSilent(Nodes());
@@ -64,11 +65,11 @@ public sealed class LoadTableTests : IAsyncDisposable
         Report("n2", version: 2);
         _world.SetLabel("n1", "zone", "a");
         Assert.Equal(("", "n1", "n2"), (Silent(null), Silent(2), Silent(1)));
-        Assert.Same(first, _table.FindSilent(Nodes()));
 
         _world.AddNode("n3");
         _world.TakeDown("n2");
         Assert.Equal(("n3", "n3"), (Silent(null), Silent(1)));
+        Assert.Same(first, _table.FindSilent(Nodes()));
 
         _table.Expire(Start.AddMinutes(1));
         Assert.Equal(("n1 n3", "n1 n3"), (Silent(null), Silent(1)));
@@ -93,7 +94,19 @@ public sealed class LoadTableTests : IAsyncDisposable
         bool IsLost(int minutes) => _table.HasLostClients(Nodes(), Start.AddMinutes(minutes));
     }
 
-    private NodeSets Nodes() => _nodes = _nodes.Update(_world.View);
+    private NodeSets Nodes()
+    {
+        for (int i = 1; i <= 3; i++)
+        {
+            string id = $"n{i}";
+            if (_nodes.Set(id, _world.View.Get<Node>(id)))
+            {
+                _table.OnNodeChanged(id, _nodes);
+            }
+        }
+
+        return _nodes;
+    }
 
     private void Report(string node, ulong version, ulong open = 0) => _table.Add(
         node, new ServiceLoad { TargetsVersion = version, Traffic = new() { OpenConnections = open } }, _spec, Settings, _world.View, Start);
