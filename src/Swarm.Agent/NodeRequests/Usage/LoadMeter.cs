@@ -90,7 +90,7 @@ internal sealed class LoadMeter(
             // A function that hangs gets no more calls.
             if (_calls.GetValueOrDefault(name) is not { IsCompleted: false } call)
             {
-                _calls[name] = call = metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
+                _calls[name] = call = CallAsync(name, token);
             }
 
             value.Value = await call.WaitAsync(token);
@@ -100,6 +100,9 @@ internal sealed class LoadMeter(
             value.Error = Describe(e);
         }
     }
+
+    // This task ends in the agent's mailbox. With the task of the other mailbox, WaitAsync would continue on the thread pool.
+    private async Task<double> CallAsync(string name, CancellationToken token) => await metrics[name].Mailbox.RunAsync(() => metrics[name].Metric.Read(token));
 
     private async Task ReadPageAsync(ScaledService service, TaskRunner? task, ServiceLoad load, Dictionary<string, (double Value, DateTimeOffset At)> before)
     {
