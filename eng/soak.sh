@@ -13,6 +13,9 @@
 #   strangers [SECONDS] [CLIENTS]
 #                             clients without a certificate send slow, large and unfinished requests to a manager. All nodes must stay READY, new nodes
 #                             must join, and the memory may grow by 50 MiB (default: 60 s, 500 clients). SWARM_WALKTHROUGH_ADDRESS selects the address
+#   year [SEED] [DAYS]        simulates 30 nodes, three of them managers, with failures, full disks, partitions, deployments, upgrades, scaling and
+#                             new certificates. It skips quiet hours. After each step, all work must run, and the state, the disks, the timers and
+#                             the memory must be within their limits (default: seed 1, 365 days). SWARM_YEAR_LOGS=1 prints the logs of a failed step
 #   tests [RUNS] [ARGUMENT...]
 #                             runs ./test.sh with these arguments while four processes keep the processors busy. A test that depends on the speed of
 #                             the machine fails here (default: 3 runs)
@@ -124,6 +127,11 @@ soak_strangers() {
     "$before" "$most" $((most - before)) "$checks"
   eventually "all nodes are READY" nodes_ready "$nodes"
   [ $((most - before)) -le 50 ] || die "the memory grew by more than 50 MiB"
+}
+
+soak_year() {
+  export SWARM_YEAR_SEED=${1:-1} SWARM_YEAR_DAYS=${2:-365} DOTNET_GCgen0size=0x4000000 DOTNET_TieredPGO=1
+  build_and_run tests/Swarm.Hosting.Tests -noColor -method '*SimulatedYearTests.AllEvents_*'
 }
 
 soak_tests() {

@@ -35,13 +35,17 @@ public sealed class SimulatedHost : IMailboxFactory
 
     internal int Id { get; }
 
+    // The name of a mailbox whose timestamps do not advance in SimulationLoop.Skip.
+    internal string? MailboxWithoutSkips { get; set; }
+
     // Timer callbacks that await something continue in this mailbox, not on the thread pool.
     internal SimulatedMailbox TimerContext { get; }
 
     /// <inheritdoc/>
     public Mailbox Create(string name)
     {
-        var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++);
+        TimeProvider time = name == MailboxWithoutSkips ? new SimulatedTimeProvider(this, Time.GetUtcNow() - Loop.Now, countsSkips: false) : Time;
+        var mailbox = new SimulatedMailbox(this, $"{Name}/{name}", (Id * 1000) + _made++, time);
         _mailboxes.Add(mailbox);
         return mailbox;
     }

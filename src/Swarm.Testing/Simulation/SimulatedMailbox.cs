@@ -4,14 +4,14 @@ using Swarm.Core;
 namespace Swarm.Simulation;
 
 /// <summary>A mailbox whose items run when the loop selects it.</summary>
-internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id) : Mailbox
+internal sealed class SimulatedMailbox(SimulatedHost host, string name, int id, TimeProvider time) : Mailbox
 {
     private readonly Queue<(SendOrPostCallback Work, object? State)> _queue = new();
     private bool _isBlocked;
 
     public override string Name => name;
 
-    public override TimeProvider Time => host.Time;
+    public override TimeProvider Time => time;
 
     public int Id => id;
 

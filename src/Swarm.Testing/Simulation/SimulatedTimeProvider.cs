@@ -2,7 +2,7 @@
 namespace Swarm.Simulation;
 
 /// <summary>The clock of one simulated host.</summary>
-internal sealed class SimulatedTimeProvider(SimulatedHost host, TimeSpan offset) : TimeProvider
+internal sealed class SimulatedTimeProvider(SimulatedHost host, TimeSpan offset, bool countsSkips = true) : TimeProvider
 {
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
@@ -10,7 +10,7 @@ internal sealed class SimulatedTimeProvider(SimulatedHost host, TimeSpan offset)
 
     public override DateTimeOffset GetUtcNow() => host.Loop.Now + offset;
 
-    public override long GetTimestamp() => host.Loop.Now.UtcTicks;
+    public override long GetTimestamp() => host.Loop.Now.UtcTicks - (countsSkips ? 0 : host.Loop.Skipped.Ticks);
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {
@@ -27,6 +27,8 @@ internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback,
     private TimeSpan _period = Timeout.InfiniteTimeSpan;
 
     public SimulatedHost Host => host;
+
+    public TimeSpan Delay { get; private set; }
 
     // A changed timer leaves its old entry in the queue of the loop. Only the entry with the current due time is valid.
     public bool IsDue(DateTimeOffset entry) => !host.Crashed && _due == entry;
@@ -78,7 +80,7 @@ internal sealed class SimulatedTimer(SimulatedHost host, TimerCallback callback,
             return;
         }
 
-        _due = due;
+        (_due, Delay) = (due, dueTime);
         host.Loop.SetTimer(this, due);
     }
 }

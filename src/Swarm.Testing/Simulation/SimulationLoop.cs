@@ -45,6 +45,12 @@ public sealed class SimulationLoop
     /// <summary>Gets the history of the simulation, as a hash.</summary>
     public SimulationTrace Trace { get; }
 
+    /// <summary>Gets the sum of all times that <see cref="Skip"/> has left out.</summary>
+    internal TimeSpan Skipped { get; private set; }
+
+    /// <summary>Gets the number of timers that are set.</summary>
+    internal int PendingTimers => _timers.UnorderedItems.Count(static t => t.Element.IsDue(t.Priority.Due));
+
     /// <summary>Adds a host: a set of mailboxes and timers that crash together.</summary>
     /// <param name="name">The name of the host, for traces.</param>
     /// <param name="clockOffset">The difference between the clock of the host and <see cref="Now"/>. Zero by default.</param>
@@ -139,6 +145,25 @@ public sealed class SimulationLoop
             return true;
         },
         limit);
+
+    /// <summary>
+    /// Advances the time without running anything. Afterwards, each late timer fires once. The late timers keep their order, and fire
+    /// before all timers that are set later.
+    /// </summary>
+    /// <param name="end">The new time.</param>
+    /// <param name="longDelay">A timer with at least this delay is never late: the time advances only until it is due.</param>
+    internal void Skip(DateTimeOffset end, TimeSpan longDelay)
+    {
+        // The long timer of a crashed host would keep all objects of this host in memory.
+        var timers = _timers.UnorderedItems.Where(static t => t.Element.IsDue(t.Priority.Due)).ToList();
+        _timers.Clear();
+        _timers.EnqueueRange(timers);
+        end = timers.Where(t => t.Element.Delay >= longDelay).Select(static t => t.Priority.Due).Append(end).Min();
+        if (end > Now)
+        {
+            (Skipped, Now) = (Skipped + (end - Now), end);
+        }
+    }
 
     internal void SetTimer(SimulatedTimer timer, DateTimeOffset due)
     {

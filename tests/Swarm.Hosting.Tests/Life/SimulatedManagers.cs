@@ -9,6 +9,7 @@ using Swarm.Rpc;
 using Swarm.Runtime;
 using Swarm.Security;
 using Swarm.Simulation;
+using Swarm.Testing;
 
 namespace Swarm.Hosting.Tests.Life;
 
@@ -28,7 +29,6 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     private readonly SeededRandom _seeds;
     private readonly Mailbox _operatorMailbox;
     private readonly SimulatedOperator _operator;
-    private readonly SimulatedMeters _meters = new();
     private readonly List<string> _history = [];
     private readonly HashSet<ulong> _lost = [];
     private readonly Dictionary<SimulatedActionKind, int> _effects = [];
@@ -54,6 +54,15 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     }
 
     public IReadOnlyList<SimulatedNode> Nodes { get; }
+
+    /// <summary>Gets the workload that all nodes can run. Null: none.</summary>
+    public TestWorkload? Workload { get; init; }
+
+    /// <summary>Gets the metrics that all nodes supply.</summary>
+    public IReadOnlyList<Agent.Requests.ProgramMetric> Metrics { get; init; } = [];
+
+    /// <summary>Gets the function that creates the Raft options. Null: the seed selects them.</summary>
+    public Func<RaftNodeOptions>? RaftOptions { get; init; }
 
     /// <summary>Gets a leader. Null if there is none. During a partition, there can be two for a short time.</summary>
     public SimulatedNode? Leader => Nodes.FirstOrDefault(static n => !n.IsOff && n.Node.Manager is { Writer.IsLeading: true });
@@ -231,11 +240,19 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     public void CountEffect(SimulatedActionKind kind) => _effects[kind] = _effects.GetValueOrDefault(kind) + 1;
 
     /// <inheritdoc/>
-    public void Dispose() => _meters.Dispose();
+    public void Dispose()
+    {
+        foreach (SimulatedNode node in Nodes)
+        {
+            node.Meters?.Dispose();
+        }
+    }
 
     // In half of the clusters, new managers receive a snapshot, because the other managers no longer have all entries.
-    private ManagerConsensusOptions CreateConsensusOptions() =>
-        new() { Node = _loop.Seed % 2 == 0 ? new RaftNodeOptions() : new RaftNodeOptions { SnapshotBytes = 8 * 1024, KeepBytes = 1024 } };
+    private ManagerConsensusOptions CreateConsensusOptions() => new()
+    {
+        Node = RaftOptions?.Invoke() ?? (_loop.Seed % 2 == 0 ? new RaftNodeOptions() : new RaftNodeOptions { SnapshotBytes = 8 * 1024, KeepBytes = 1024 }),
+    };
 
     // Most members of each group that a manager knows must keep their directories. While a command changes the group, this is uncertain.
     private bool CanLoseDirectory(SimulatedNode node)
@@ -261,6 +278,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         node.Host.Crash();
         _connections.Crash(node.Name, silently: !isNoticed);
         node.Place.Disk.CutPower();
+        Workload?.Crash(node.Name);
 
         // The operator waits for this task before it uses the node.
         node.Started = new TaskCompletionSource().Task;
@@ -274,18 +292,29 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
         }
     }
 
-    private void Start(SimulatedNode node)
+    /// <summary>Starts a machine that is off.</summary>
+    public void Start(SimulatedNode node)
     {
         Note($"{node.Name} starts at {node.Place.Address}");
         SimulatedHost host = _loop.AddHost(node.Name);
-        node.Host = host;
+        host.MailboxWithoutSkips = RaftClockMailbox;
+        node.Meters?.Dispose();
+        (node.Host, node.Meters) = (host, new SimulatedMeters());
+        var executor = new InProcessExecutor(host);
+        Workload?.RegisterOn(executor, node.Name);
+        var options = new SwarmNodeOptions { Hostname = node.Name, Listen = node.Place.Address, IsClusterOptional = true, Managers = node.Managers };
+        foreach ((string name, string value) in node.Labels)
+        {
+            options.EngineLabels[name] = value;
+        }
+
         node.Node = new SwarmNode(
-            new SwarmNodeOptions { Hostname = node.Name, Listen = node.Place.Address, IsClusterOptional = true, Managers = node.Managers },
+            options,
             new SwarmNodeDependencies
             {
-                Executors = [new InProcessExecutor(host)],
+                Executors = [executor],
                 Identity = node.Place.Identity,
-                Tasks = new InMemoryTaskStateStore(),
+                Tasks = node.Tasks,
                 Transport = new InMemoryNodeTransport(_connections.AddHost(node.Name, host.Create("network")), host.Create("services")),
                 Issuer = _issuer,
                 Mailboxes = host,
@@ -294,7 +323,8 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
                 ManagerState = node.Place.State,
                 Consensus = CreateConsensusOptions(),
                 Discovery = _hasNameService ? this : null,
-                Meters = _meters,
+                Meters = node.Meters,
+                Agent = new SwarmAgentOptions { Metrics = Metrics },
                 Loggers = _keepsLogs ? new SimulatedLoggers(text => Note($"    {node.Name}: {text}")) : NullLoggerFactory.Instance,
             });
         node.Started = node.Node.StartAsync();

@@ -13,12 +13,13 @@ namespace Swarm.Hosting.Tests.Life;
 /// </summary>
 internal static class SimulatedManagersCheck
 {
-    /// <summary>Finds the first difference.</summary>
+    /// <summary>Finds the first difference. It does not check the nodes that are off.</summary>
     /// <param name="nodes">All nodes of the cluster.</param>
     /// <returns>The difference. Null if each node does what was commanded last.</returns>
     public static string? FindProblem(IReadOnlyList<SimulatedNode> nodes)
     {
-        foreach (SimulatedNode node in nodes)
+        SimulatedNode[] running = [.. nodes.Where(static n => !n.IsOff)];
+        foreach (SimulatedNode node in running)
         {
             if (!node.Started.IsCompleted || !node.Command.IsCompleted)
             {
@@ -31,13 +32,13 @@ internal static class SimulatedManagersCheck
             node.Command.GetAwaiter().GetResult();
         }
 
-        SimulatedNode[] leaders = [.. nodes.Where(static n => n.Node.Manager is { Writer.IsLeading: true })];
+        SimulatedNode[] leaders = [.. running.Where(static n => n.Node.Manager is { Writer.IsLeading: true })];
         if (leaders is not [SimulatedNode leader])
         {
             return $"there are {leaders.Length} leaders";
         }
 
-        if (nodes.Select(node => FindProblem(node, leader)).FirstOrDefault(static problem => problem is not null) is { } difference)
+        if (running.Select(node => FindProblem(node, leader)).FirstOrDefault(static problem => problem is not null) is { } difference)
         {
             return difference;
         }
@@ -63,7 +64,8 @@ internal static class SimulatedManagersCheck
         writer.Writing.GetAwaiter().GetResult();
 
         // A removed manager can still run, but serves no requests.
-        StoreView[] states = [.. nodes.Where(static n => n.Role == NodeRole.Manager && !n.IsRemoved).Select(static n => n.Node.Manager!.Writer.Committed)];
+        StoreView[] states = [.. nodes.Where(static n => n is { Role: NodeRole.Manager, IsRemoved: false, IsOff: false })
+            .Select(static n => n.Node.Manager!.Writer.Committed)];
         foreach (StoreView state in states)
         {
             string lost = string.Join(", ", writer.Written.Except(state.All<Config>().Select(static c => c.Spec.Annotations.Name)));

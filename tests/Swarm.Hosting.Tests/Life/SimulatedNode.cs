@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Swarm.Agent;
 using Swarm.Api;
 using Swarm.Raft.Storage;
 using Swarm.Simulation;
@@ -10,6 +11,15 @@ internal sealed class SimulatedNode(int number)
 {
     /// <summary>Gets the parts that survive a restart.</summary>
     public ManagerPlace Place { get; } = new($"node-{number}", number) { LogOptions = CreateLogOptions };
+
+    /// <summary>Gets the tasks that the agent has stored. They survive a restart.</summary>
+    public InMemoryTaskStateStore Tasks { get; } = new();
+
+    /// <summary>Gets the engine labels for the next start.</summary>
+    public Dictionary<string, string> Labels { get; } = [];
+
+    /// <summary>Gets or sets the meters since the last start.</summary>
+    public SimulatedMeters? Meters { get; set; }
 
     public string Name => Place.Name;
 

@@ -39,16 +39,27 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
     /// <summary>Gets the last write.</summary>
     public Task Writing { get; private set; } = Task.CompletedTask;
 
-    /// <summary>Creates an object. Each write waits for the one before it.</summary>
-    public void Write(string name)
+    /// <summary>Gets the last error after which the operator repeated a call.</summary>
+    public string LastError { get; private set; } = "";
+
+    /// <summary>Creates an object.</summary>
+    public void Write(string name) => Write(
+        client => client.Configs.CreateAsync(new ConfigSpec { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(name) }),
+        SwarmErrorCode.AlreadyExists,
+        () => Written.Add(name));
+
+    /// <summary>Repeats a write until a manager accepts it. Each write waits for the one before it.</summary>
+    /// <param name="write">The write.</param>
+    /// <param name="repeated">The error that shows that an earlier attempt has succeeded.</param>
+    /// <param name="accepted">Called after the write.</param>
+    public void Write(Func<SwarmClient, Task> write, SwarmErrorCode repeated, Action? accepted = null)
     {
         Task before = Writing;
         Writing = mailbox.RunAsync(async () =>
         {
             await before;
-            var spec = new ConfigSpec { Annotations = new Annotations { Name = name }, Data = ByteString.CopyFromUtf8(name) };
-            await CallAsync(client => client.Configs.CreateAsync(spec), SwarmErrorCode.AlreadyExists);
-            Written.Add(name);
+            await CallAsync(write, repeated);
+            accepted?.Invoke();
         });
     }
 
@@ -230,9 +241,10 @@ internal sealed class SimulatedOperator(SimulatedManagers cluster, Mailbox mailb
                 {
                     return e;
                 }
-                catch (SwarmException)
+                catch (SwarmException e)
                 {
                     // There is no leader now, or the result is unknown.
+                    LastError = e.Message;
                 }
             }
 

@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Simulation;
+
+namespace Swarm.Hosting.Tests.Life;
+
+/// <summary>The parts for simulations of many days.</summary>
+internal sealed partial class SimulatedManagers
+{
+    // Raft has the clock of this mailbox. A leader steps down if it sees a long time without responses.
+    private const string RaftClockMailbox = "consensus";
+
+    private static readonly TimeSpan LongDelay = TimeSpan.FromMinutes(5);
+
+    public SimulationLoop Loop => _loop;
+
+    public SimulatedNetwork Network => _network;
+
+    public SimulatedOperator Operator => _operator;
+
+    /// <summary>Skips quiet time, until a given time or until the next long timer. Each short timer fires once.</summary>
+    public void Skip(DateTimeOffset end)
+    {
+        // Without delays, each late heartbeat arrives before the late timer that would miss it.
+        SimulatedNetworkOptions options = _network.Options;
+        (TimeSpan min, TimeSpan max) = (options.MinDelay, options.MaxDelay);
+        (options.MinDelay, options.MaxDelay) = (TimeSpan.Zero, TimeSpan.Zero);
+        _loop.RunFor(max);
+        _loop.Skip(end, LongDelay);
+        _loop.RunFor(TimeSpan.Zero);
+        (options.MinDelay, options.MaxDelay) = (min, max);
+    }
+
+    /// <summary>Deletes all lines of <see cref="History"/>.</summary>
+    public void ClearHistory() => _history.Clear();
+}
