@@ -11,6 +11,12 @@ internal sealed partial class SimulatedManagers
 
     private static readonly TimeSpan LongDelay = TimeSpan.FromMinutes(5);
 
+    /// <summary>
+    /// Gets whether the start of a machine ends its former connections. Otherwise, the connections that it opened before an unnoticed crash
+    /// stay open, and keep the former node in memory.
+    /// </summary>
+    public bool EndsOldConnections { get; init; }
+
     public SimulationLoop Loop => _loop;
 
     public SimulatedNetwork Network => _network;

@@ -296,6 +296,11 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
     public void Start(SimulatedNode node)
     {
         Note($"{node.Name} starts at {node.Place.Address}");
+        if (EndsOldConnections)
+        {
+            _connections.Crash(node.Name);
+        }
+
         SimulatedHost host = _loop.AddHost(node.Name);
         host.MailboxWithoutSkips = RaftClockMailbox;
         node.Meters?.Dispose();

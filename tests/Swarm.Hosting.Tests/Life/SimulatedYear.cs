@@ -60,6 +60,7 @@ internal sealed partial class SimulatedYear : IDisposable
         _cluster = new SimulatedManagers(seed, nodes, hasNameService: false, keepsLogs)
         {
             Workload = _workload,
+            EndsOldConnections = true,
             Metrics = [new ProgramMetric("queue", _ => Task.FromResult<double>(_queue))],
 
             // With the defaults, a year would have only a few snapshots.
