@@ -51,7 +51,8 @@ internal sealed class InMemoryLink
 
     public LinkEnd Server { get; }
 
-    public InMemoryListener? Listener { get; }
+    /// <summary>Gets the listener. Null after the connection broke, so that a client does not keep a stopped server in memory.</summary>
+    public InMemoryListener? Listener { get; private set; }
 
     public PeerIdentity? Peer { get; private set; }
 
@@ -191,6 +192,7 @@ internal sealed class InMemoryLink
             _connectTimer?.Dispose();
             _lossTimer?.Dispose();
             _beforeOpen.Clear();
+            Listener = null;
             clientCalls = _crashed == Client.Host ? [] : [.. _clientCalls];
             serverCalls = _crashed == Server.Host ? [] : [.. _serverCalls];
             _clientCalls.Clear();
@@ -316,10 +318,10 @@ internal sealed class InMemoryLink
         SwarmException? rejection = null;
         try
         {
-            (Peer, serverCredentials) = Listener is null
+            (Peer, serverCredentials) = Listener is not { } listener
                 ? throw new SwarmException(SwarmErrorCode.Unavailable, $"cannot connect to {address}: "
                     + "nothing listens there. Check the address and that the manager is running.")
-                : Listener.Accept(certificate, Client.Host);
+                : listener.Accept(certificate, Client.Host);
         }
         catch (SwarmException e)
         {

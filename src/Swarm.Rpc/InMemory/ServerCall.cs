@@ -46,7 +46,7 @@ internal sealed class ServerCall
         }
 
         var context = new ServerContext(call, method, headers, deadline, link.Peer!);
-        if (link.Listener!.Methods.Find(method) is { } handler)
+        if (link.Listener?.Methods.Find(method) is { } handler)
         {
             // Post the first steps of the service separately, so that they do not delay the next transmissions on the connection.
             mailbox.Post(() => _ = call.RunAsync(handler, context));
