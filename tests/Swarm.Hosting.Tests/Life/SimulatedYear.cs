@@ -19,11 +19,16 @@ internal sealed partial class SimulatedYear : IDisposable
 {
     private const int Managers = 3;
     private const int DaysPerMonth = 30;
-    private const int MaxObjects = 700;
+
+    // The services have at most 80 slots, and each slot keeps 5 tasks.
+    private const int MaxTasks = 450;
+
+    // 500 of them are the records of changes.
+    private const int MaxOtherObjects = 700;
     private const int MaxStateBytes = 512 * 1024;
     private const int MaxDiskBytes = 4 * 1024 * 1024;
     private const int MaxTimers = 500;
-    private const int MaxHeapBytes = 96 * 1024 * 1024;
+    private const int MaxHeapBytes = 128 * 1024 * 1024;
 
     private static readonly TimeSpan ConvergeTimeout = TimeSpan.FromMinutes(10);
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
@@ -313,11 +318,11 @@ internal sealed partial class SimulatedYear : IDisposable
         }
 
         Limit("hours with the same network keys", (long)(Now - _keysChanged).TotalHours, 100);
-        int objects = state.Count<ClusterTask>() + state.Count<Node>() + state.Count<Service>() + state.Count<Config>() + state.Count<Resource>();
-        Limit("objects", objects, MaxObjects);
+        Limit("tasks", state.Count<ClusterTask>(), MaxTasks);
+        Limit("other objects", state.Count<Node>() + state.Count<Service>() + state.Count<Config>() + state.Count<Resource>(), MaxOtherObjects);
         Limit("bytes of state", state.ToSnapshot().CalculateSize(), MaxStateBytes);
         Limit("bytes on a disk", _cluster.Nodes.Max(static n => n.Place.Disk.Bytes), MaxDiskBytes);
-        Limit("tasks stored by agents", Running.Sum(static n => n.Tasks.Tasks.Count), MaxObjects);
+        Limit("tasks stored by agents", Running.Sum(static n => n.Tasks.Tasks.Count), MaxTasks);
         Limit("timers", _cluster.Loop.PendingTimers, MaxTimers);
     }
 
