@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Ext;
 using Swarm.Core;
@@ -51,14 +52,16 @@ public sealed class NetworkFollowerTests
         Assert.Equal(["session"], _manager.Sessions);
     }
 
-    [Fact]
-    public void Stream_Fails_IsOpenedAgainAfterTheDelay()
+    [Theory]
+    [InlineData(StatusCode.Internal, 1)]
+    [InlineData(StatusCode.Unavailable, 2)]
+    public void Stream_Fails_IsOpenedAgainAfterTheDelay_OrSoonerAfterAChangeOfLeader(StatusCode failure, int earlyStreams)
     {
         using var closed = new CancellationTokenSource();
-        _manager.FailsAt = 2;
+        (_manager.FailsAt, _manager.Failure) = (2, failure);
         Run("manager", closed.Token);
         _loop.RunFor(RetryDelay / 2);
-        Assert.Single(_manager.Sessions);
+        Assert.Equal(earlyStreams, _manager.Sessions.Count);
         _loop.RunFor(RetryDelay);
 
         Assert.Equal(["session", "session"], _manager.Sessions);

@@ -21,6 +21,9 @@ internal sealed class ScriptedManager : Networks.NetworksBase
     /// <summary>The first stream fails instead of sending the message with this number. Default: it does not fail.</summary>
     public ulong FailsAt { get; set; }
 
+    /// <summary>The status of this failure. The default is the status after a change of leader.</summary>
+    public StatusCode Failure { get; set; } = StatusCode.Unavailable;
+
     /// <summary>The number of reports after which the manager ends a stream, without the first report. Default: 1.</summary>
     public int ReportsPerStream { get; set; } = 1;
 
@@ -37,7 +40,7 @@ internal sealed class ScriptedManager : Networks.NetworksBase
         {
             if (Sessions.Count == 1 && number == FailsAt)
             {
-                throw new RpcException(new Status(StatusCode.Unavailable, "the leader has changed"));
+                throw new RpcException(new Status(Failure, "the stream has failed"));
             }
 
             await responseStream.WriteAsync(new NetworkChanges { Number = number, IsComplete = true });
