@@ -120,7 +120,7 @@ internal sealed partial class DispatcherCore : IReactorCore
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(DateTimeOffset now)
     {
-        // Check this first. After a long pause of this manager, all heartbeats seem to be missing.
+        _heartbeats.OnTimerFired(now - (NextTimer ?? now), now);
         if (!_reports.OnTimer(now))
         {
             StopServing(NoLeader());

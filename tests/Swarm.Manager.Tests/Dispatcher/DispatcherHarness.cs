@@ -141,6 +141,13 @@ internal sealed class DispatcherHarness
         Now = until;
     }
 
+    /// <summary>Advances the time without running anything, then runs the timers that are late.</summary>
+    public void Pause(TimeSpan time)
+    {
+        Now += time;
+        Advance(TimeSpan.Zero);
+    }
+
     public void Drain(long stream)
     {
         Core.OnDrained(stream, Now);

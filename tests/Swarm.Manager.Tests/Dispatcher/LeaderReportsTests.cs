@@ -120,8 +120,7 @@ public sealed class LeaderReportsTests
         _h.Register("n1");
         Respond();
 
-        _h.Core.OnTimer(_h.Now + TimeSpan.FromMinutes(1));
-        _h.ExecuteOutputs();
+        _h.Pause(TimeSpan.FromMinutes(1));
 
         Assert.Single(_h.Closed);
         Assert.IsType<DispatcherOutput.CloseLink>(_h.ToManagers[^1]);

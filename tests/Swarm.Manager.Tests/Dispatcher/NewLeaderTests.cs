@@ -84,6 +84,24 @@ public sealed class NewLeaderTests
         Assert.Equal((State.Down, NodeShutdown.Message), (status.State, status.Message));
     }
 
+    [Fact]
+    public void ManagerWasPaused_NodesHaveTwoPeriodsToReturn()
+    {
+        string[] nodes = ["returns", "connected", "expected"];
+        Array.ForEach(nodes, id => _h.State.Put(TestObjects.Node(id, State.Ready)));
+        _h.Lead();
+        string session = _h.Register("returns");
+        _h.Register("connected");
+
+        _h.Pause(TimeSpan.FromMinutes(5));
+        _h.Advance(TimeSpan.FromSeconds(9));
+        Assert.All(nodes, id => Assert.Equal(State.Ready, _h.State.Get<Node>(id)!.Status.State));
+        _h.OpenSession("returns", session);
+        _h.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.Equal([State.Ready, State.Down, State.Down], nodes.Select(id => _h.State.Get<Node>(id)!.Status.State));
+    }
+
     // The node that restarts is often the previous leader. When all other nodes have connected, a missing node usually has less time.
     [Fact]
     public void RestartingNode_AllOthersConnect_HasOneMinute()

@@ -32,7 +32,7 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     private DateTimeOffset _leadingSince;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_absent.Next, _orphans.Next);
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(heartbeats.Postpone(_absent.Next), _orphans.Next);
 
     /// <summary>
     /// Starts to watch a node after a change of leader. The node gets extra time, because all nodes of the former leader can connect at
@@ -110,7 +110,7 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     public IReadOnlyList<string> OnTimer(IStoreReader view, DateTimeOffset now)
     {
         var missing = new List<string>();
-        while (_absent.TryTakeDue(now, out string nodeId))
+        while (heartbeats.Postpone(_absent.Next) <= now && _absent.TryTakeDue(now, out string nodeId))
         {
             missing.Add(nodeId);
             _expected.Remove(nodeId);

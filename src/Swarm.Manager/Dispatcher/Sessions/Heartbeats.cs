@@ -20,9 +20,12 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     // A stored period can be thousands of years. Its multiples would then overflow.
     private static readonly TimeSpan MaxPeriod = TimeSpan.FromDays(1);
 
+    private static readonly TimeSpan MaxTimerDelay = TimeSpan.FromSeconds(1);
+
     // The key is the node id.
     private readonly TimerQueue<string> _timers = new();
     private bool _hasGroups;
+    private DateTimeOffset? _patientUntil;
 
     /// <summary>The average time between two heartbeats of a node.</summary>
     public TimeSpan Period { get; private set; } = SwarmDefaults.HeartbeatPeriod;
@@ -31,7 +34,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     public TimeSpan ReportPeriod => Period / 5;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => _timers.Next;
+    public DateTimeOffset? NextTimer => Postpone(_timers.Next);
 
     /// <summary>Sets the heartbeat period from the settings and the size of the cluster.</summary>
     public void SetPeriod(Cluster? cluster, int nodes)
@@ -41,6 +44,21 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
         Period = period * Math.Max(1, (double)nodes / NodesForOnePeriod);
         _hasGroups = nodes >= NodesForGroups;
     }
+
+    /// <summary>
+    /// A timer has fired. If it is late, this manager was paused or overloaded, and the heartbeats may be waiting. Then no node counts as
+    /// missing for two periods. A short delay does not extend this time, so that a busy manager still notices dead nodes.
+    /// </summary>
+    public void OnTimerFired(TimeSpan delay, DateTimeOffset now)
+    {
+        if (delay > MaxTimerDelay && (delay > Period || !(now < _patientUntil + Period)))
+        {
+            _patientUntil = now + (2 * Period);
+        }
+    }
+
+    /// <summary>Gets the time at which a node with a deadline counts as missing. It is later only after a pause of this manager.</summary>
+    public DateTimeOffset? Postpone(DateTimeOffset? deadline) => deadline < _patientUntil ? _patientUntil : deadline;
 
     /// <summary>A node opened its session stream. From now on, it must send heartbeats.</summary>
     public void OnConnected(string nodeId, DateTimeOffset now) => _timers.Set(nodeId, now + (Period * options.HeartbeatGraceMultiplier));
@@ -81,5 +99,5 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
 
     /// <summary>Processes all timers that are due.</summary>
     /// <returns>The nodes that missed their heartbeats.</returns>
-    public IReadOnlyList<string> OnTimer(DateTimeOffset now) => _timers.TakeDue(now);
+    public IReadOnlyList<string> OnTimer(DateTimeOffset now) => NextTimer <= now ? _timers.TakeDue(now) : [];
 }
