@@ -224,13 +224,14 @@ internal sealed class ThinNode : IDisposable
     private async Task SendHeartbeatsAsync(Dispatcher.DispatcherClient dispatcher, CancellationToken closed)
     {
         var request = new HeartbeatRequest { SessionId = _sessionId };
+        TimeSpan period = TimeSpan.Zero;
         for (long due = Stopwatch.GetTimestamp(); ;)
         {
-            TimeSpan period;
+            TimeSpan limit = period * 0.75 > CallLimit && !_group.Settings.IsSwarmKit ? period * 0.75 : CallLimit;
             long sent = Stopwatch.GetTimestamp();
             try
             {
-                period = (await dispatcher.HeartbeatAsync(request, deadline: DateTime.UtcNow + CallLimit, cancellationToken: default)).Period.ToTimeSpan();
+                period = (await dispatcher.HeartbeatAsync(request, deadline: DateTime.UtcNow + limit, cancellationToken: default)).Period.ToTimeSpan();
             }
             finally
             {

@@ -2,6 +2,7 @@
 using System.Globalization;
 using System.Threading.Channels;
 using Google.Protobuf.WellKnownTypes;
+using Grpc.Core;
 using Swarm.Api;
 using Swarm.Api.Objects;
 
@@ -74,7 +75,17 @@ internal sealed class ThinTasks(NodeGroup group)
                 request.Updates.Add(new UpdateTaskStatusRequest.Types.TaskStatusUpdate { TaskId = task.Id, Status = status });
             }
 
-            await dispatcher.UpdateTaskStatusAsync(request, deadline: DateTime.UtcNow + limit, cancellationToken: closed);
+            try
+            {
+                await dispatcher.UpdateTaskStatusAsync(request, deadline: DateTime.UtcNow + limit, cancellationToken: closed);
+            }
+            catch (RpcException e) when (e.StatusCode is StatusCode.Unavailable or StatusCode.DeadlineExceeded)
+            {
+                // A real agent keeps its session, too.
+                await Task.Delay(TimeSpan.FromSeconds(1), closed);
+                continue;
+            }
+
             lock (_gate)
             {
                 foreach ((Entry task, TaskState state) in batch.Where(report => _unreported.Contains(report.Task)))

@@ -76,7 +76,9 @@ public sealed class SwarmAgentOptions
     /// <value>Default: 8 s. At least <see cref="InitialBackoff"/>.</value>
     public TimeSpan MaxBackoff { get; set; } = TimeSpan.FromSeconds(8);
 
-    /// <summary>The timeout for a call to a manager, and for the first message of a session.</summary>
+    /// <summary>
+    /// The timeout for a call to a manager, and for the first message of a session. A heartbeat has at least three quarters of its period.
+    /// </summary>
     /// <value>Default: 5 s.</value>
     public TimeSpan RpcTimeout { get; set; } = TimeSpan.FromSeconds(5);
 

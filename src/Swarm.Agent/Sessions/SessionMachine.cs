@@ -28,6 +28,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private string _sessionId = "";
     private ManagerPeer? _manager;
     private TimeSpan _backoff;
+    private TimeSpan _period;
     private DateTimeOffset? _openSince;
     private NodeDescription? _lastDescription;
     private bool _reopen;
@@ -58,6 +59,12 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     internal DateTimeOffset? NextDue => Earliest(Earliest(Earliest(_retryAt, _responseDeadline), Earliest(_heartbeatAt, _heartbeatDeadline)), _describeAt);
 
     internal bool IsOpen => _phase == Phase.Open;
+
+    /// <summary>
+    /// The time limit of a heartbeat. Large clusters have longer periods. Their nodes wait longer, because a new connection costs a busy
+    /// manager much more than a late heartbeat.
+    /// </summary>
+    internal TimeSpan HeartbeatTimeout => _period * 0.75 > options.RpcTimeout ? _period * 0.75 : options.RpcTimeout;
 
     /// <summary>The id of the current or previous session. Empty if there was none.</summary>
     internal string SessionId => _sessionId;
@@ -98,7 +105,8 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
                 break;
             case SessionInput.HeartbeatAcknowledged acknowledged when acknowledged.Epoch == _epoch && _phase == Phase.Open:
                 _heartbeatDeadline = null;
-                _heartbeatAt = now + (acknowledged.Period > TimeSpan.Zero ? acknowledged.Period : SwarmDefaults.HeartbeatPeriod);
+                _period = acknowledged.Period > TimeSpan.Zero ? acknowledged.Period : SwarmDefaults.HeartbeatPeriod;
+                _heartbeatAt = now + _period;
                 break;
             case SessionInput.PartEnded ended when ended.Epoch == _epoch && _phase is Phase.Opening or Phase.Open:
                 OnPartEnded(ended, now);
@@ -127,7 +135,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
 
         if (_heartbeatDeadline <= now)
         {
-            string reason = $"the manager did not respond to a heartbeat within {options.RpcTimeout.TotalSeconds:0.###} s";
+            string reason = $"the manager did not respond to a heartbeat within {HeartbeatTimeout.TotalSeconds:0.###} s";
             FailAttempt(SessionPart.Heartbeat, StatusCode.DeadlineExceeded, reason, now);
         }
 
@@ -293,7 +301,7 @@ internal sealed class SessionMachine(SwarmAgentOptions options, ManagerPicker ma
     private void SendHeartbeat(DateTimeOffset now)
     {
         _heartbeatAt = null;
-        _heartbeatDeadline = now + options.RpcTimeout;
+        _heartbeatDeadline = now + HeartbeatTimeout;
         _outputs.Add(new SessionOutput.SendHeartbeat(_epoch, _sessionId));
     }
 

@@ -266,7 +266,7 @@ internal sealed partial class SessionRunner
 
     private async Task<bool> HeartbeatAsync(SessionConnection connection, string sessionId)
     {
-        DateTime deadline = (_mailbox.Time.GetUtcNow() + _options.RpcTimeout).UtcDateTime;
+        DateTime deadline = (_mailbox.Time.GetUtcNow() + _machine.HeartbeatTimeout).UtcDateTime;
         HeartbeatResponse response = await connection.Dispatcher.HeartbeatAsync(
             new HeartbeatRequest { SessionId = sessionId }, deadline: deadline, cancellationToken: connection.Closed);
         connection.Report(new SessionInput.HeartbeatAcknowledged(connection.Epoch, response.Period.OrDefault(SwarmDefaults.HeartbeatPeriod)));

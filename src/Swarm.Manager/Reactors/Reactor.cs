@@ -20,6 +20,10 @@ namespace Swarm.Manager;
 /// </remarks>
 internal sealed class Reactor : IAsyncDisposable
 {
+    // One change can cause messages to thousands of nodes. Heartbeats must not wait in the mailbox behind all of them.
+    private const int MaxStreamsAtOnce = 32;
+
+    private readonly Queue<ReactorOutput> _delayed = new();
     private readonly StoreWriter _writer;
     private readonly IReactorCore _core;
     private readonly Action<ReactorOutput>? _execute;
@@ -290,17 +294,23 @@ internal sealed class Reactor : IAsyncDisposable
     // An output can cause an input immediately, and so more outputs.
     private void ExecuteOutputs()
     {
+        int streams = 0;
         for (IReadOnlyList<ReactorOutput> outputs = _core.Outputs.Take(); outputs.Count > 0; outputs = _core.Outputs.Take())
         {
             foreach (ReactorOutput output in outputs)
             {
                 switch (output)
                 {
-                    case ReactorOutput.Send send:
-                        _streams.GetValueOrDefault(send.Stream)?.TryWrite(send.Content);
+                    case ReactorOutput.Send or ReactorOutput.CloseStream when _delayed.Count == 0 && ++streams <= MaxStreamsAtOnce:
+                        ExecuteForStream(output);
                         break;
-                    case ReactorOutput.CloseStream close:
-                        Close(close.Stream, close.Reason);
+                    case ReactorOutput.Send or ReactorOutput.CloseStream:
+                        _delayed.Enqueue(output);
+                        if (_delayed.Count == 1)
+                        {
+                            Mailbox.Post(ExecuteDelayed);
+                        }
+
                         break;
                     case ReactorOutput.Respond { Error: { } error } failure:
                         _calls.GetValueOrDefault(failure.Request)?.TrySetException(error);
@@ -313,6 +323,31 @@ internal sealed class Reactor : IAsyncDisposable
                         break;
                 }
             }
+        }
+    }
+
+    private void ExecuteDelayed()
+    {
+        for (int i = 0; i < MaxStreamsAtOnce && _delayed.TryDequeue(out ReactorOutput? output); i++)
+        {
+            ExecuteForStream(output);
+        }
+
+        if (_delayed.Count > 0)
+        {
+            Mailbox.Post(ExecuteDelayed);
+        }
+    }
+
+    private void ExecuteForStream(ReactorOutput output)
+    {
+        if (output is ReactorOutput.Send send)
+        {
+            _streams.GetValueOrDefault(send.Stream)?.TryWrite(send.Content);
+        }
+        else if (output is ReactorOutput.CloseStream close)
+        {
+            Close(close.Stream, close.Reason);
         }
     }
 
