@@ -195,11 +195,18 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
     private async Task DrainAsync(int count)
     {
         HashSet<string> names = Retire(count);
-        ListNodesResponse all = await cluster.Control.ListNodesAsync(new(), cancellationToken: _limit);
+        List<Node> nodes = [];
+
+        // One response holds about 2,000 nodes.
+        foreach (string[] chunk in names.Chunk(500))
+        {
+            nodes.AddRange((await cluster.Control.ListNodesAsync(new() { Filters = new() { Names = { chunk } } }, cancellationToken: _limit)).Nodes);
+        }
+
         await cluster.SendAsync(new(GroupAction.Drain, _retired - count, _retired), _limit);
         await BeginAsync(Measured.LastState);
         await Parallel.ForEachAsync(
-            all.Nodes.Where(node => names.Contains(node.Description?.Hostname ?? "")),
+            nodes,
             new ParallelOptions { MaxDegreeOfParallelism = 64, CancellationToken = _limit },
             async (node, limit) => await cluster.DrainAsync(node, limit));
         await WaitAsync();

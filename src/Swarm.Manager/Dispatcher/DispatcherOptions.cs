@@ -56,9 +56,10 @@ public sealed class DispatcherOptions
 
     /// <summary>
     /// The maximum number of task statuses that wait to be written. More statuses are rejected with
-    /// <see cref="SwarmErrorCode.Unavailable"/>. Minimum: 1. Default: 10,000.
+    /// <see cref="SwarmErrorCode.Unavailable"/>. A rejection costs more than a write, because the node repeats its report. Minimum: 1.
+    /// Default: 200,000.
     /// </summary>
-    public int MaxStatusQueue { get; set; } = 10_000;
+    public int MaxStatusQueue { get; set; } = 200_000;
 
     /// <summary>The maximum number of objects in one write. Minimum: 1. Default: 500.</summary>
     public int MaxWriteItems { get; set; } = 500;
@@ -66,8 +67,8 @@ public sealed class DispatcherOptions
     /// <summary>The maximum size of the objects in one write, in bytes.</summary>
     internal const int MaxWriteBytes = 512 * 1024;
 
-    /// <summary>The maximum number of task status writes in flight. Minimum: 1. Default: 4.</summary>
-    public int MaxWritesInFlight { get; set; } = 4;
+    /// <summary>The maximum number of task status writes in flight. Minimum: 1. Default: 32.</summary>
+    public int MaxWritesInFlight { get; set; } = 32;
 
     /// <summary>
     /// If a node status cannot be written, the manager tries again every second until it is stored. This is the number of retries together

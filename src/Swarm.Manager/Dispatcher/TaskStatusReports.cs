@@ -19,11 +19,13 @@ namespace Swarm.Manager;
 internal sealed class TaskStatusReports(DispatcherOptions options, string managerNodeId, DispatcherOutputs outputs)
 {
     private const int MaxStatusBytes = 64 * 1024;
+    private const long MaxWaitingBytes = 512 * 1024 * 1024;
 
     private readonly Queue<StatusWrite> _waiting = new();
     private readonly Dictionary<long, IReadOnlyList<StatusWrite>> _inFlight = [];
     private readonly SortedDictionary<long, (int Left, SwarmException? Error)> _requests = [];
     private DateTimeOffset _oldest;
+    private long _waitingBytes;
 
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
     public DateTimeOffset? NextTimer { get; private set; }
@@ -51,6 +53,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
 
         _requests.Add(request, (writes.Count, null));
         writes.ForEach(_waiting.Enqueue);
+        _waitingBytes += writes.Sum(static w => (long)w.Size);
         PostNext(now);
     }
 
@@ -103,6 +106,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
 
         _requests.Clear();
         _waiting.Clear();
+        _waitingBytes = 0;
         _inFlight.Clear();
         NextTimer = null;
     }
@@ -134,7 +138,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
             writes.Add(new StatusWrite(nodeId, update.TaskId, update.Status, request, size + task.CalculateSize()));
         }
 
-        if (writes.Count > 0 && _waiting.Count + writes.Count > options.MaxStatusQueue && _waiting.Count > 0)
+        if (writes.Count > 0 && _waiting.Count > 0 && (_waiting.Count + writes.Count > options.MaxStatusQueue || _waitingBytes > MaxWaitingBytes))
         {
             throw new SwarmException(SwarmErrorCode.Unavailable, "too many task statuses are waiting. Report again in a moment");
         }
@@ -174,6 +178,7 @@ internal sealed class TaskStatusReports(DispatcherOptions options, string manage
             bytes += next.Size;
         }
 
+        _waitingBytes -= bytes;
         return batch;
     }
 }
