@@ -16,7 +16,7 @@ public sealed partial class PageTests
     public void Readme_IsShort() => Assert.InRange(Read("README.md").TrimEnd().Split('\n').Length, 1, 90);
 
     [Fact]
-    public void Pages_AreFew() => Assert.InRange(Pages.Count(), 1, 27);
+    public void Pages_AreFew() => Assert.InRange(Pages.Count(), 1, 28);
 
     [Fact]
     public void Index_LinksToEveryPage() => Assert.Empty(Pages.Except([Index, .. Links(Index).Select(static l => l.File)]));

@@ -299,6 +299,18 @@ public sealed class SessionMachineTests
         Assignments = SessionPart.Assignments,
     }
 
+    [Theory]
+    [InlineData(5, 5)]
+    [InlineData(20, 15)]
+    public void Step_HeartbeatWithoutAResponse_WaitsLongerIfThePeriodIsLong(int period, int limit)
+    {
+        Step(new SessionInput.HeartbeatAcknowledged(Opened(), TimeSpan.FromSeconds(period)));
+        Assert.Contains(TickAt(TimeSpan.FromSeconds(period)), static o => o is SessionOutput.SendHeartbeat);
+
+        Assert.DoesNotContain(TickAt(TimeSpan.FromSeconds(limit - 1)), static o => o is SessionOutput.Lost);
+        Assert.Contains(TickAt(TimeSpan.FromSeconds(1)), static o => o is SessionOutput.Lost);
+    }
+
     private static SessionMachine Make(string? manager, ulong seed = 1) =>
         new(Samples.Options(), manager is null ? Samples.Managers() : Samples.Managers(manager), Samples.Random(seed));
 

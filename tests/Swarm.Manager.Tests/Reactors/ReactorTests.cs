@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api.Objects;
@@ -123,10 +124,44 @@ public sealed class ReactorTests : IDisposable
         Assert.False(_reactor.Leading.IsCancellationRequested);
     }
 
+    [Fact]
+    public void Messages_ToManyStreams_LetOtherWorkRun_AndArriveBeforeTheEnd()
+    {
+        var sink = new MessageSink();
+        var streams = new List<long>();
+        Task[] calls = [.. Enumerable.Range(0, 1_000).Select(_ => _reactor.ServeAsync(sink, (stream, _) => streams.Add(stream), CancellationToken.None))];
+        _slow.Pump();
+        int before = -1;
+
+        _slow.Post(() =>
+        {
+            _reactor.Step(_ =>
+            {
+                streams.ForEach(stream => _core.Outputs.Send(stream, "message"));
+                streams.ForEach(stream => _core.Outputs.Close(stream, null));
+            });
+            _slow.Post(() => before = sink.Count);
+        });
+        _slow.Pump();
+
+        Assert.InRange(before, 0, 100);
+        Assert.Equal(1_000, sink.Count);
+        Assert.All(calls, static call => Assert.True(call.IsCompletedSuccessfully));
+    }
+
     private void Write(Action<IStoreTransaction> command)
     {
         Task written = _writer.SubmitAsync("test", command);
         _fast.Pump();
         Assert.True(written.IsCompletedSuccessfully);
+    }
+
+    private sealed class MessageSink : IServerStreamWriter<string>
+    {
+        public int Count { get; private set; }
+
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(string message) => Task.FromResult(++Count);
     }
 }

@@ -139,7 +139,10 @@ internal sealed class NodeLiveness(DispatcherOptions options, string managerNode
     private void StartOrphanTimer(Node node, DateTimeOffset now)
     {
         DateTimeOffset since = node.Meta?.UpdatedAt.ToTime() ?? now;
-        _orphans.Set(node.Id, (since < now ? since : now) + DispatcherOptions.OrphanDelay);
+        DateTimeOffset due = (since < now ? since : now) + DispatcherOptions.OrphanDelay;
+
+        // A timer in the past would look like a pause of this manager.
+        _orphans.Set(node.Id, due > now ? due : now);
     }
 
     private void OrphanTasks(string nodeId, IStoreReader view, DateTimeOffset now)

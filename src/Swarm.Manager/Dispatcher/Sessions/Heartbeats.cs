@@ -51,7 +51,7 @@ internal sealed class Heartbeats(DispatcherOptions options, SeededRandom random)
     /// </summary>
     public void OnTimerFired(TimeSpan delay, DateTimeOffset now)
     {
-        if (delay > MaxTimerDelay && (delay > Period || !(now < _patientUntil + Period)))
+        if (delay > MaxTimerDelay && ((delay > Period && delay > SwarmDefaults.HeartbeatPeriod) || !(now < _patientUntil + Period)))
         {
             _patientUntil = now + (2 * Period);
         }
