@@ -27,7 +27,7 @@ internal sealed class ClusterMetrics(Func<SwarmManager?> manager, Func<KeyValueP
             "1 if this manager is the leader, otherwise 0");
         meter.CreateObservableGauge(
             "swarm.manager.nodes.connected", () => OfManager(static m => m.DispatcherStatistics.ConnectedNodes), "{node}",
-            "Nodes with a session; only the leader has sessions");
+            "Nodes that have a session with this manager");
         meter.CreateObservableCounter(
             "swarm.manager.nodes.lost", () => OfManager(static m => m.DispatcherStatistics.LostNodes), "{node}",
             "Nodes that became DOWN because their heartbeats were missing");

@@ -43,7 +43,7 @@ internal interface IManagerGroup
     Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
 
     /// <summary>Knows the route to the leader. Null if no other manager can be the leader.</summary>
-    LeaderForwarding? Forwarding => null;
+    ILeaderRoutes? Leaders => null;
 
     /// <summary>Returns the state for a read. It includes all changes that any manager acknowledged before the call.</summary>
     Task<StoreView> ReadAsync(CancellationToken cancellationToken);

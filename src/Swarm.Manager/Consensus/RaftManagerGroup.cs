@@ -65,7 +65,7 @@ internal sealed class RaftManagerGroup : IManagerGroup
 
     public IReadOnlyList<string> Features => [RaftTransport.LinkFeature];
 
-    public LeaderForwarding Forwarding => _forwarding;
+    public ILeaderRoutes Leaders => _forwarding;
 
     public bool HasLeader => _forwarding.HasLeader;
 

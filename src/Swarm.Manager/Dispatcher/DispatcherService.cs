@@ -70,7 +70,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     public ServerServiceDefinition UseGroup(IManagerGroup group)
     {
         _group = group;
-        if (group.Forwarding is { } leaders)
+        if (group.Leaders is { } leaders)
         {
             _core.CanFollow = true;
             _link = new LeaderLink(leaders, _writer, _reactor, _core);
@@ -85,7 +85,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         _reactor.Start();
         if (_link is { } link)
         {
-            _group!.Forwarding!.Changed += (_, _) => _reactor.Mailbox.Post(link.Run);
+            _group!.Leaders!.Changed += (_, _) => _reactor.Mailbox.Post(link.Run);
             _reactor.Mailbox.Post(link.Run);
         }
     }
@@ -267,7 +267,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     }
 
     // A node stops all tasks that are missing from its assignments. So this manager must first know all that the node's last manager knew.
-    // The leader hears of the connection earlier, because it waits only one second for a node.
+    // The leader is notified of the connection earlier, because it waits only one second for a node.
     private async void CatchUp(long stream, CancellationToken cancellationToken)
     {
         try

@@ -20,7 +20,7 @@ namespace Swarm.Manager;
 /// If the outcome is unknown, the call fails with <see cref="SwarmErrorCode.OutcomeUnknown"/>. If the leader changes, open streams end with
 /// <see cref="SwarmErrorCode.Unavailable"/>.
 /// </remarks>
-internal sealed class LeaderForwarding : IAsyncDisposable
+internal sealed class LeaderForwarding : ILeaderRoutes, IAsyncDisposable
 {
     /// <summary>The error message if there is no leader. SwarmKit uses the same text.</summary>
     public const string NoLeader = "The swarm does not have a leader. It's possible that too few managers are online. "
@@ -73,8 +73,9 @@ internal sealed class LeaderForwarding : IAsyncDisposable
         OnChanged(this, EventArgs.Empty);
     }
 
-    /// <summary>Raised after the leader has changed. Handlers must return immediately.</summary>
     public event EventHandler? Changed;
+
+    public LeaderRoute? Current => GetRoute(out _, null);
 
     /// <summary>True if this manager can execute or forward calls now: it is the leader, or knows the leader.</summary>
     public bool HasLeader => _resolver.Current is { IsLeading: true } or { Leader: not null };
@@ -122,6 +123,8 @@ internal sealed class LeaderForwarding : IAsyncDisposable
         ArgumentNullException.ThrowIfNull(service);
         return Wrap(service, static _ => true);
     }
+
+    public Task PauseAsync(CancellationToken end) => PauseAsync(Options.RetryDelay, end);
 
     /// <summary>Stops the forwarding. Calls in progress and waiting calls fail.</summary>
     /// <returns>Completes when the connection is closed.</returns>
@@ -314,55 +317,6 @@ internal sealed class LeaderForwarding : IAsyncDisposable
         }
 
         _ = route.DisposeAsync().AsTask();
-    }
-}
-
-/// <summary>
-/// The route of calls during one leadership term: to this manager, or to another manager over a separate connection. Thread-safe.
-/// </summary>
-internal sealed class LeaderRoute : IAsyncDisposable
-{
-    private readonly CancellationTokenSource _streams = new();
-    private readonly CancellationTokenSource _calls = new();
-    private readonly IRpcConnection? _connection;
-
-    public LeaderRoute(LeaderState state, IRpcConnection? connection)
-    {
-        (State, _connection) = (state, connection);
-        (StreamsEnd, CallsEnd) = (_streams.Token, _calls.Token);
-    }
-
-    public LeaderState State { get; }
-
-    public bool IsLocal => _connection is null;
-
-    /// <summary>True if the leader has an earlier version, so that the sessions of nodes must be forwarded to it.</summary>
-    public bool ServesAllNodes { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
-
-    public CallInvoker Invoker => _connection!.Invoker;
-
-    /// <summary>Cancelled when there is a new leader. Streams must then be opened again.</summary>
-    public CancellationToken StreamsEnd { get; }
-
-    /// <summary>Cancelled when calls must no longer wait for responses of this former leader.</summary>
-    public CancellationToken CallsEnd { get; }
-
-    /// <summary>Ends all streams, because there is a new leader.</summary>
-    public void End() => _streams.Cancel();
-
-    /// <summary>Ends all calls in progress and closes the connection.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        _streams.Cancel();
-        _calls.Cancel();
-        if (_connection is not null)
-        {
-            await _connection.DisposeAsync();
-        }
-
-        // Calls in progress can still read the tokens after this.
-        _streams.Dispose();
-        _calls.Dispose();
     }
 }
 

@@ -30,7 +30,7 @@ internal sealed class SubscriptionRelay(LeaderForwarding owner, IServerStreamWri
     {
         while (true)
         {
-            CancellationToken newLeader = owner.GetRoute(out _, null)?.StreamsEnd ?? CancellationToken.None;
+            CancellationToken newLeader = owner.Current?.StreamsEnd ?? CancellationToken.None;
             try
             {
                 await forward(this);

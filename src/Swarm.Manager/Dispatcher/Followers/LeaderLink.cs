@@ -12,8 +12,10 @@ namespace Swarm.Manager;
 /// The I/O adapter of <see cref="LeaderReports"/>. It keeps a stream open to each new leader, and sends the writes of this manager's nodes
 /// there. Runs only in the mailbox of the dispatcher.
 /// </summary>
-internal sealed class LeaderLink(LeaderForwarding leaders, StoreWriter writer, Reactor reactor, DispatcherCore core)
+internal sealed class LeaderLink(ILeaderRoutes leaders, StoreWriter writer, Reactor reactor, DispatcherCore core)
 {
+    private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
+
     private (ChannelWriter<ServedNodeChanges> Reports, CancellationTokenSource End)? _link;
     private bool _isRunning;
 
@@ -26,10 +28,10 @@ internal sealed class LeaderLink(LeaderForwarding leaders, StoreWriter writer, R
         }
 
         _isRunning = true;
-        while (!reactor.IsStopped && leaders.GetRoute(out _, null) is { IsLocal: false, ServesAllNodes: false } route)
+        while (!reactor.IsStopped && leaders.Current is { IsLocal: false, ServesAllNodes: false } route)
         {
             await ReportAsync(route);
-            await leaders.PauseAsync(leaders.Options.RetryDelay, route.StreamsEnd);
+            await leaders.PauseAsync(route.StreamsEnd);
         }
 
         _isRunning = false;
@@ -43,19 +45,19 @@ internal sealed class LeaderLink(LeaderForwarding leaders, StoreWriter writer, R
     /// <exception cref="SwarmException">The write failed, or there was no leader for some seconds.</exception>
     public async Task WriteAsync(DispatcherCommand.ForNodes command, CancellationToken cancellationToken)
     {
-        long start = leaders.Time.GetTimestamp();
+        long start = reactor.Mailbox.Time.GetTimestamp();
         while (true)
         {
-            LeaderRoute? route = leaders.GetRoute(out _, null);
+            LeaderRoute? route = leaders.Current;
             try
             {
                 await (route is { IsLocal: false } ? SendAsync(route, command) : writer.SubmitAsync(command.Name, command.Apply, cancellationToken));
                 return;
             }
             catch (SwarmException e) when (e.Code is SwarmErrorCode.NotLeader or SwarmErrorCode.OutcomeUnknown
-                && leaders.Time.GetElapsedTime(start) < LeaderForwardingOptions.LeaderWait)
+                && reactor.Mailbox.Time.GetElapsedTime(start) < WriteTimeout)
             {
-                await leaders.PauseAsync(leaders.Options.RetryDelay, cancellationToken);
+                await leaders.PauseAsync(cancellationToken);
                 cancellationToken.ThrowIfCancellationRequested();
             }
         }
@@ -63,7 +65,7 @@ internal sealed class LeaderLink(LeaderForwarding leaders, StoreWriter writer, R
 
     private async Task SendAsync(LeaderRoute route, DispatcherCommand.ForNodes command)
     {
-        DateTime deadline = (leaders.Time.GetUtcNow() + LeaderForwardingOptions.LeaderWait).UtcDateTime;
+        DateTime deadline = (reactor.Mailbox.Time.GetUtcNow() + WriteTimeout).UtcDateTime;
         try
         {
             await new ServedNodes.ServedNodesClient(route.Invoker).WriteAsync(command.ToRequest(), null, deadline, route.StreamsEnd);

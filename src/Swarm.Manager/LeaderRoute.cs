@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+using Grpc.Core;
+using Swarm.Rpc;
+
+namespace Swarm.Manager;
+
+/// <summary>Finds the route to the current leader, for calls that this manager makes itself. Thread-safe.</summary>
+internal interface ILeaderRoutes
+{
+    /// <summary>Raised after the leader has changed. Handlers must return immediately.</summary>
+    event EventHandler? Changed;
+
+    /// <summary>The route. Null if there is no leader.</summary>
+    LeaderRoute? Current { get; }
+
+    /// <summary>Waits before the next attempt to call the leader, or until a token is cancelled. Does not throw.</summary>
+    Task PauseAsync(CancellationToken end);
+}
+
+/// <summary>
+/// The route of calls during one leadership term: to this manager, or to another manager over a separate connection. Thread-safe.
+/// </summary>
+internal sealed class LeaderRoute : IAsyncDisposable
+{
+    private readonly CancellationTokenSource _streams = new();
+    private readonly CancellationTokenSource _calls = new();
+    private readonly IRpcConnection? _connection;
+
+    public LeaderRoute(LeaderState state, IRpcConnection? connection)
+    {
+        (State, _connection) = (state, connection);
+        (StreamsEnd, CallsEnd) = (_streams.Token, _calls.Token);
+    }
+
+    public LeaderState State { get; }
+
+    public bool IsLocal => _connection is null;
+
+    /// <summary>True if the leader has an earlier version, so that the sessions of nodes must be forwarded to it.</summary>
+    public bool ServesAllNodes { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    public CallInvoker Invoker => _connection!.Invoker;
+
+    /// <summary>Cancelled when there is a new leader. Streams must then be opened again.</summary>
+    public CancellationToken StreamsEnd { get; }
+
+    /// <summary>Cancelled when calls must no longer wait for responses of this former leader.</summary>
+    public CancellationToken CallsEnd { get; }
+
+    /// <summary>Ends all streams, because there is a new leader.</summary>
+    public void End() => _streams.Cancel();
+
+    /// <summary>Ends all calls in progress and closes the connection.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        _streams.Cancel();
+        _calls.Cancel();
+        if (_connection is not null)
+        {
+            await _connection.DisposeAsync();
+        }
+
+        // Calls in progress can still read the tokens after this.
+        _streams.Dispose();
+        _calls.Dispose();
+    }
+}
