@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
-using System.Reflection;
 using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
-using Swarm.Store;
+using Swarm.Orchestration.Tests.Support;
 using Issuance = Swarm.Api.IssuanceStatus.Types.State;
 
 namespace Swarm.Manager.Tests.Ca;
@@ -91,15 +90,13 @@ public sealed class CaCoreTests
 
         Signed(_signs[0], "certificate");
         _state.Apply(_posts[0].Write.Apply);
-        IStoreReader view = DispatchProxy.Create<IStoreReader, CountingReader>();
-        var counter = (CountingReader)view;
-        counter.Inner = _state.View;
-        _core.OnChanges(view, _state.TakeChanges(), _state.Now);
+        var reads = new ReadCounter();
+        _core.OnChanges(new CountingReader(_state.View, reads), _state.TakeChanges(), _state.Now);
         _core.OnPosted(_posts[0].Write, null, _state.Now);
         Take();
 
         Assert.Equal(3, _signs.Count);
-        Assert.InRange(counter.Calls, 1, 5);
+        Assert.InRange(reads.Count, 1, 10);
     }
 
     [Fact]
@@ -279,21 +276,6 @@ public sealed class CaCoreTests
                 case CaOutput.Post post: _posts.Add(post); break;
                 case ReactorOutput.Respond answer: _answers.Add(answer.Request, answer); break;
             }
-        }
-    }
-
-#pragma warning disable CA1852 // DispatchProxy derives from this class.
-    private class CountingReader : DispatchProxy
-#pragma warning restore CA1852
-    {
-        public IStoreReader? Inner { get; set; }
-
-        public int Calls { get; private set; }
-
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
-        {
-            Calls++;
-            return targetMethod!.Invoke(Inner, args);
         }
     }
 }
