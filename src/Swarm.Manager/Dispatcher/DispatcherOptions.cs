@@ -14,8 +14,8 @@ public sealed class DispatcherOptions
 
     /// <summary>
     /// The same number after a change of leader, because the nodes of the former leader must find another manager.
-    /// This extra time ends when nearly
-    /// all nodes have connected: at most 1 % of the nodes and one more node are missing. Then the missing nodes have the time of
+    /// This extra time ends when nearly all nodes have connected:
+    /// at most 1 % of the nodes and one more node are missing. Then the missing nodes have the time of
     /// <see cref="HeartbeatGraceMultiplier"/>, but at least two more periods. Minimum: <see cref="HeartbeatGraceMultiplier"/>. Default: 6.
     /// </summary>
     public int NewLeaderGraceMultiplier { get; set; } = 6;

@@ -39,7 +39,7 @@ public sealed class NodeDirectoryTests
     }
 
     [Fact]
-    public void MovedNode_IsClosedAtItsFormerManager_WhoseReportsAreIgnored()
+    public void MovedNode_FormerManagerClosesItsStream_AndItsReportsAreIgnored()
     {
         Report(Second, Connected());
 
