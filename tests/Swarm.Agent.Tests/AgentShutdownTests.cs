@@ -56,6 +56,21 @@ public sealed class AgentShutdownTests
         Assert.Equal(TaskState.Shutdown, _manager.Session.Last("t1")!.State);
     }
 
+    // A manager without a leader keeps its sessions for a while, but cannot write.
+    [Fact]
+    public void StopAsync_DrainWhileAllReportsFail_EndsAfterTheTimeLimitOfACall()
+    {
+        _manager.Assign(Samples.Put(Samples.Task("t1")));
+        _world.Start();
+        _world.UntilReported("t1", TaskState.Running);
+        _manager.ReportFailure = static _ => new Status(StatusCode.Unavailable, "no leader");
+        DateTimeOffset before = _world.Loop.Now;
+
+        _world.Stop(drain: true);
+
+        Assert.InRange(_world.Loop.Now - before, _world.Options.RpcTimeout, 2 * _world.Options.RpcTimeout);
+    }
+
     [Fact]
     public async Task StopAsync_DrainWhoseSessionEndsBeforeItIsAnnounced_EndsTasksAllTheSame()
     {

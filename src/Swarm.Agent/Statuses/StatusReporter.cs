@@ -23,6 +23,7 @@ internal sealed partial class StatusReporter
     private readonly MailboxTimer _retry;
     private SessionConnection? _connection;
     private TaskCompletionSource? _allReported;
+    private DateTimeOffset _waitingSince;
     private bool _waitsForRetry;
     private bool _isPosted;
 
@@ -57,12 +58,11 @@ internal sealed partial class StatusReporter
     {
         _connection = null;
         _core.SessionLost();
-        _allReported?.TrySetResult();
-        _allReported = null;
+        EndWait();
     }
 
     /// <summary>Waits until all statuses have been reported.</summary>
-    /// <returns>Completes when all statuses have been reported, or when there is no session.</returns>
+    /// <returns>Completes also when there is no session, or when reports still fail after <see cref="SwarmAgentOptions.RpcTimeout"/>.</returns>
     internal Task WhenAllReportedAsync()
     {
         if (_connection is null || _core.IsAllReported)
@@ -70,6 +70,7 @@ internal sealed partial class StatusReporter
             return Task.CompletedTask;
         }
 
+        _waitingSince = _clock.Now;
         _allReported ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         return _allReported.Task;
     }
@@ -99,9 +100,14 @@ internal sealed partial class StatusReporter
         }
         else if (_core.IsAllReported)
         {
-            _allReported?.TrySetResult();
-            _allReported = null;
+            EndWait();
         }
+    }
+
+    private void EndWait()
+    {
+        _allReported?.TrySetResult();
+        _allReported = null;
     }
 
     private void Retry()
@@ -163,6 +169,11 @@ internal sealed partial class StatusReporter
                 _core.BatchFailed();
                 _waitsForRetry = true;
                 _retry.Set(_clock.Now + _options.RetryDelay);
+                if (_clock.Now - _waitingSince >= _options.RpcTimeout)
+                {
+                    EndWait();
+                }
+
                 return;
         }
 

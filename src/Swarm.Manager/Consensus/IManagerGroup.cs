@@ -42,6 +42,9 @@ internal interface IManagerGroup
     /// <summary>Checks whether the process of another manager has ended. A manager that only does not respond has not ended.</summary>
     Task<bool> HasEndedAsync(string nodeId) => Task.FromResult(false);
 
+    /// <summary>Checks whether the processes of so many managers have ended that the others cannot elect a leader.</summary>
+    Task<bool> HasLostQuorumAsync() => Task.FromResult(false);
+
     /// <summary>Knows the route to the leader. Null if no other manager can be the leader.</summary>
     ILeaderRoutes? Leaders => null;
 

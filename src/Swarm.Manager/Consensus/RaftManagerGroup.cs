@@ -110,6 +110,19 @@ internal sealed class RaftManagerGroup : IManagerGroup
     public async Task<bool> HasEndedAsync(string nodeId) =>
         _consensus.Members.FindByNode(nodeId) is { } member && await _consensus.Transport.HasEndedAsync(member.RaftId);
 
+    public async Task<bool> HasLostQuorumAsync()
+    {
+        ulong[] voters = [.. _consensus.Node.Members.Voters];
+        Task<bool>[] checks = [.. voters.Where(id => id != _consensus.RaftId).Select(_consensus.Transport.HasEndedAsync)];
+        int running = voters.Length;
+        foreach (Task<bool> check in checks)
+        {
+            running -= await check ? 1 : 0;
+        }
+
+        return running <= voters.Length / 2;
+    }
+
     public Task<StoreView> ReadAsync(CancellationToken cancellationToken) => _consensus.Proposer.ReadAsync(cancellationToken);
 
     public IReadOnlyList<ServerServiceDefinition> ToLocalServices(SecuredServices services) => _forwarding.WrapAll(

@@ -107,6 +107,8 @@ internal abstract record DispatcherCommand(string Name)
     /// <summary>Writes task statuses. Ignores a status that is unchanged, or that would move the task back to an earlier state.</summary>
     public sealed record WriteStatuses(string AppliedBy, IReadOnlyList<StatusWrite> Statuses) : ForNodes("dispatcher.statuses")
     {
+        private static readonly TimeSpan MaxRepeatTime = TimeSpan.FromSeconds(20);
+
         public override ServedNodeWrites ToRequest() => new()
         {
             Statuses = { Statuses.Select(static s => new ServedNodeWrites.Types.Update { NodeId = s.NodeId, TaskId = s.TaskId, Status = s.Status }) },
@@ -119,7 +121,8 @@ internal abstract record DispatcherCommand(string Name)
                 if (transaction.Get<ClusterTask>(write.TaskId) is { } task
                     && task.NodeId == write.NodeId
                     && write.Status.State >= task.ObservedState()
-                    && !SameReport(task.Status, write.Status))
+                    && !SameReport(task.Status, write.Status)
+                    && !IsOvertaken(task.Status, write.Status, transaction.Now))
                 {
                     ClusterTaskStatus status = write.Status.ShallowCopy();
                     status.AppliedBy = AppliedBy;
@@ -133,6 +136,11 @@ internal abstract record DispatcherCommand(string Name)
                 }
             }
         }
+
+        // A follower repeats a write for some seconds. Meanwhile, the node can report again. Later, an older time only shows that its clock was set.
+        private static bool IsOvertaken(ClusterTaskStatus? stored, ClusterTaskStatus reported, Timestamp now) =>
+            stored?.State == reported.State && reported.Timestamp.ToTime() < stored.Timestamp.ToTime()
+            && now.ToTime() - stored.AppliedAt.ToTime() < MaxRepeatTime;
 
         // The fields that a manager adds are not part of the report.
         private static bool SameReport(ClusterTaskStatus? stored, ClusterTaskStatus reported)

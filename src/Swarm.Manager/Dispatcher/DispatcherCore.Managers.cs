@@ -133,6 +133,15 @@ internal sealed partial class DispatcherCore
         }
     }
 
+    /// <summary>No leader can be elected now. So nodes need not wait for one.</summary>
+    public void OnQuorumLost()
+    {
+        if (_directory is null)
+        {
+            StopServing(NoLeader());
+        }
+    }
+
     private void Report(NodeSession session, DateTimeOffset now)
     {
         if (_directory is null)

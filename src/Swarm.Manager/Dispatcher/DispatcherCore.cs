@@ -258,6 +258,12 @@ internal sealed partial class DispatcherCore : IReactorCore
         NodeSession session = CheckSession(nodeId, sessionId);
         TimeSpan period = _heartbeats.OnHeartbeat(nodeId, session is { IsConnected: true, IsRestarting: false }, now);
         session.ExpectHeartbeat(period, now);
+        if (session.MustAnnounceUntil <= now && session.IsConnected)
+        {
+            (session.IsLeaving, session.MustAnnounceUntil) = (false, null);
+            Report(session, now);
+        }
+
         return period;
     }
 
@@ -273,7 +279,7 @@ internal sealed partial class DispatcherCore : IReactorCore
     public void OnNodeShutdown(long request, string nodeId, string sessionId, DateTimeOffset now)
     {
         NodeSession session = CheckSession(nodeId, sessionId);
-        session.IsLeaving = true;
+        (session.IsLeaving, session.MustAnnounceUntil) = (true, null);
         Announce(request, session, now);
     }
 

@@ -9,7 +9,10 @@ public sealed class DispatcherOptions
     /// <summary>The random variation of each heartbeat period, as a fraction of the period. Range: 0 to 0.5. Default: 0.1.</summary>
     public double HeartbeatJitter { get; set; } = 0.1;
 
-    /// <summary>The number of heartbeat periods without a heartbeat after which a node is DOWN. Minimum: 2. Default: 3.</summary>
+    /// <summary>
+    /// The number of heartbeat periods without a heartbeat after which a node is DOWN. Above 2,500 nodes, the period grows in proportion to
+    /// the number of nodes. Minimum: 2. Default: 3.
+    /// </summary>
     public int HeartbeatGraceMultiplier { get; set; } = SwarmDefaults.HeartbeatGraceMultiplier;
 
     /// <summary>
@@ -57,7 +60,7 @@ public sealed class DispatcherOptions
     /// <summary>
     /// The maximum number of task statuses that wait to be written. More statuses are rejected with
     /// <see cref="SwarmErrorCode.Unavailable"/>. A rejection costs more than a write, because the node repeats its report. Minimum: 1.
-    /// Default: 200,000.
+    /// Default: 200,000. Statuses are also rejected while the waiting ones have more than 512 MiB, together with their tasks.
     /// </summary>
     public int MaxStatusQueue { get; set; } = 200_000;
 

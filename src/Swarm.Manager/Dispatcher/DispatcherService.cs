@@ -73,7 +73,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
         if (group.Leaders is { } leaders)
         {
             _core.CanFollow = true;
-            _link = new LeaderLink(leaders, _writer, _reactor, _core);
+            _link = new LeaderLink(group, leaders, _writer, _reactor, _core);
         }
 
         return ServedNodes.BindService(new ServedNodesService(_writer, _reactor, _core, _managerNodeId));
@@ -156,7 +156,7 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
     internal Task<AnnounceResponse> AnnounceAsync(AnnounceRequest request, bool restarts, ServerCallContext context)
     {
         string nodeId = context.GetCaller().NodeId;
-        return CallCoreAsync<AnnounceResponse>(
+        Task<AnnounceResponse> call = CallCoreAsync<AnnounceResponse>(
             (number, now) =>
             {
                 if (restarts)
@@ -169,6 +169,8 @@ internal sealed class DispatcherService : Dispatcher.DispatcherBase, IAsyncDispo
                 }
             },
             context.CancellationToken);
+        _reactor.Mailbox.Post(() => _link?.WatchQuorum(call));
+        return call;
     }
 
     /// <summary>Checks the session of a node, for services that depend on it.</summary>

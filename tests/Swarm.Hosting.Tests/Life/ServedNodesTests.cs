@@ -64,6 +64,21 @@ public sealed class ServedNodesTests
         Assert.InRange(time, TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(17));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void AllManagersStopOneAfterTheOther_TheLastDoesNotWaitForALeader(bool isLeaderLast)
+    {
+        using SimulatedManagers cluster = Start(5);
+        SimulatedNode leader = cluster.Leader!;
+
+        foreach (SimulatedNode manager in cluster.Nodes.Take(3).OrderBy(n => n == leader == isLeaderLast))
+        {
+            Task stopped = manager.Node.StopAsync();
+            Assert.InRange(cluster.RunUntil(() => stopped.IsCompleted), TimeSpan.Zero, TimeSpan.FromSeconds(3));
+        }
+    }
+
     private static SimulatedManagers Start(ulong seed)
     {
         var cluster = new SimulatedManagers(seed, nodes: 10, keepsLogs: true);

@@ -65,6 +65,20 @@ public sealed class DispatcherStatusTests
         Assert.Equal(_h.Now, _h.State.Get<ClusterTask>("t1")!.Status.Timestamp.ToDateTimeOffset());
     }
 
+    [Theory]
+    [InlineData(0, "new")]
+    [InlineData(25, "old")]
+    public void Report_OfTheSameStateWithAnOlderTime_IsIgnoredWhileAFollowerCanRepeatIt(int seconds, string expected)
+    {
+        ClusterTaskStatus Create(string message, int time) => new() { State = TaskState.Running, Message = message, Timestamp = new() { Seconds = time } };
+        _h.Report(1, "n1", _h.Register("n1"), ("t1", Create("new", 2)));
+        _h.Advance(TimeSpan.FromSeconds(seconds));
+
+        Assert.Null(_h.Report(2, "n1", _h.Register("n1"), ("t1", Create("old", 1))));
+
+        Assert.Equal(expected, _h.State.Get<ClusterTask>("t1")!.Status.Message);
+    }
+
     [Fact]
     public void Report_SaidBefore_WritesNothing()
     {

@@ -159,6 +159,22 @@ public sealed class LeaderReportsTests
     }
 
     [Fact]
+    public void NodeThatAnnouncedItsShutdownToAnotherManager_Returns_StaysLeaving()
+    {
+        string session = _h.Register("n1");
+        Respond();
+        _h.Core.OnLinkResponse(new ServedNodeChangesResponse { MovedNodeIds = { "n1" } }, 0, _h.Now);
+        _h.State.Put(_h.State.Get<Node>("n1")!.WithStatus(new NodeStatus { State = State.Disconnected, Message = NodeShutdown.Message }));
+        _h.Commit();
+
+        _h.OpenSession("n1", session);
+        Respond();
+
+        ServedNodeChange last = Reports.SelectMany(static r => r.Changes).Last();
+        Assert.Equal((Phase.Connected, NodeShutdown.Message), (last.Phase, last.Status.Message));
+    }
+
+    [Fact]
     public void LeaderOfAnEarlierVersion_EndsTheSessions()
     {
         _h.Register("n1");

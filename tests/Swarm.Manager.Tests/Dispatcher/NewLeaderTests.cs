@@ -68,6 +68,33 @@ public sealed class NewLeaderTests
         Assert.DoesNotContain(_h.Sessions, sent => sent.Message.SessionId == old);
     }
 
+    // The node has restarted, and its first manager failed before it could write the new status.
+    [Theory]
+    [InlineData(false, State.Ready)]
+    [InlineData(true, State.Disconnected)]
+    public void LeavingNode_ContinuesToSendHeartbeats_StaysLeavingOnlyIfItAnnouncesAgain(bool announces, State expected)
+    {
+        Node node = TestObjects.Node("n1", State.Disconnected);
+        node.Status.Message = NodeShutdown.Message;
+        _h.State.Put(node);
+        _h.Lead();
+        string session = _ids.NewId();
+        _h.OpenSession("n1", session);
+        if (announces)
+        {
+            _h.Core.OnNodeShutdown(7, "n1", session, _h.Now);
+        }
+
+        for (int i = 0; i < 3; i++)
+        {
+            _h.Core.OnHeartbeat("n1", session, _h.Now);
+            _h.ExecuteOutputs();
+            _h.Advance(TimeSpan.FromSeconds(5));
+        }
+
+        Assert.Equal(expected, _h.State.Get<Node>("n1")!.Status.State);
+    }
+
     [Fact]
     public void LeavingNode_ContinuesItsSession_StaysLeaving()
     {

@@ -12,12 +12,13 @@ namespace Swarm.Manager;
 /// The I/O adapter of <see cref="LeaderReports"/>. It keeps a stream open to each new leader, and sends the writes of this manager's nodes
 /// there. Runs only in the mailbox of the dispatcher.
 /// </summary>
-internal sealed class LeaderLink(ILeaderRoutes leaders, StoreWriter writer, Reactor reactor, DispatcherCore core)
+internal sealed class LeaderLink(IManagerGroup group, ILeaderRoutes leaders, StoreWriter writer, Reactor reactor, DispatcherCore core)
 {
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(10);
 
     private (ChannelWriter<ServedNodeChanges> Reports, CancellationTokenSource End)? _link;
     private bool _isRunning;
+    private bool _watchesQuorum;
 
     /// <summary>Reports to the leader as long as it is another manager. Call it after each change of the leader.</summary>
     public async void Run()
@@ -35,6 +36,27 @@ internal sealed class LeaderLink(ILeaderRoutes leaders, StoreWriter writer, Reac
         }
 
         _isRunning = false;
+    }
+
+    /// <summary>Checks the quorum while a node waits for a leader before it stops. Otherwise, the last manager of a cluster would stop slowly.</summary>
+    public async void WatchQuorum(Task announcement)
+    {
+        if (_watchesQuorum)
+        {
+            return;
+        }
+
+        _watchesQuorum = true;
+        while (!announcement.IsCompleted && !reactor.IsStopped)
+        {
+            await leaders.PauseAsync(reactor.Stopping);
+            if (!announcement.IsCompleted && leaders.Current is null && await group.HasLostQuorumAsync())
+            {
+                reactor.Step(_ => core.OnQuorumLost());
+            }
+        }
+
+        _watchesQuorum = false;
     }
 
     public void Send(ServedNodeChanges report) => _link?.Reports.TryWrite(report);

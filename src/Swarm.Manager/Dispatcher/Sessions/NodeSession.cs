@@ -48,6 +48,12 @@ internal sealed class NodeSession(string nodeId)
     /// <summary>True if the node announced its shutdown in this session.</summary>
     public bool IsLeaving { get; set; }
 
+    /// <summary>
+    /// Set if <see cref="IsLeaving"/> is only known from the stored status, which can be from before a restart of the node. A node that really
+    /// shuts down repeats its announcement after it has connected.
+    /// </summary>
+    public DateTimeOffset? MustAnnounceUntil { get; set; }
+
     /// <summary>True from the announcement that the node restarts until it connects again.</summary>
     public bool IsRestarting { get; set; }
 

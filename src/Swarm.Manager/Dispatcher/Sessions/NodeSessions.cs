@@ -17,6 +17,8 @@ namespace Swarm.Manager;
 /// <param name="outputs">Receives messages, closed streams and responses.</param>
 internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, DispatcherOutputs outputs)
 {
+    private static readonly TimeSpan AnnouncementTimeout = TimeSpan.FromSeconds(10);
+
     private readonly SortedDictionary<string, NodeSession> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<long, NodeSession> _byStream = [];
     private IReadOnlyList<WeightedPeer> _managers = [];
@@ -62,7 +64,12 @@ internal sealed class NodeSessions(DispatcherOptions options, IIdGenerator ids, 
         if ((isUnknown || (_managers.Count > 1 && !session.IsConnected && session.Id != sessionId))
             && SwarmId.IsValid(sessionId) && node.Status?.State != NodeStatus.Types.State.Down)
         {
-            (session.Id, session.IsLeaving) = (sessionId, node.IsLeaving());
+            (session.Id, session.IsLeaving) = (sessionId, false);
+        }
+
+        if (sessionId == session.Id && !session.IsLeaving && node.IsLeaving())
+        {
+            (session.IsLeaving, session.MustAnnounceUntil) = (true, now + AnnouncementTimeout);
         }
 
         isNew = sessionId.Length == 0 || sessionId != session.Id;
