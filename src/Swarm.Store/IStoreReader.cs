@@ -118,10 +118,4 @@ public interface IStoreReader
     /// <param name="kind">The name of the extension that defines the kind, in any case.</param>
     /// <returns>The resources.</returns>
     IEnumerable<Resource> ResourcesByKind(string kind);
-
-    /// <summary>Gets at least the nodes that own a host name, in the order of <see cref="All"/>. Without an index, these are all nodes.</summary>
-    internal IEnumerable<Node> NodesWithHostname(string hostname) => All<Node>();
-
-    /// <summary>Gets at least the nodes that report a host name that belongs to the given node, in the order of <see cref="All"/>.</summary>
-    internal IEnumerable<Node> NodesWithHostnameOf(string ownerId) => All<Node>();
 }

@@ -8,7 +8,7 @@ using Swarm.Store.Trees;
 namespace Swarm.Store;
 
 /// <summary>The base class of all readers of the store.</summary>
-public abstract class StoreReader : IStoreReader
+public abstract class StoreReader : IStoreReader, IHostnameIndex
 {
     private protected StoreReader()
     {
@@ -116,10 +116,10 @@ public abstract class StoreReader : IStoreReader
     public IEnumerable<Resource> ResourcesByKind(string kind) =>
         Lookup<Resource>(TableSchema.ResourceByKind, new(TableSchema.Fold(kind), ""), IndexDepth.First);
 
-    IEnumerable<Node> IStoreReader.NodesWithHostname(string hostname) =>
+    IEnumerable<Node> IHostnameIndex.NodesWithHostname(string hostname) =>
         Lookup<Node>(TableSchema.NodeByHostname, new("", hostname.ToUpperInvariant(), 0, ""), IndexDepth.Second);
 
-    IEnumerable<Node> IStoreReader.NodesWithHostnameOf(string ownerId) =>
+    IEnumerable<Node> IHostnameIndex.NodesWithHostnameOf(string ownerId) =>
         Lookup<Node>(TableSchema.NodeByHostname, new(ownerId, ""), IndexDepth.Second);
 
     // The state for a list. The caller can enumerate the list while writes continue, so this state must not change.

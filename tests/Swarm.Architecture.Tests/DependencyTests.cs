@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using System.Reflection;
 using System.Reflection.Metadata;
 using System.Reflection.PortableExecutable;
 using System.Xml.Linq;
@@ -96,6 +97,16 @@ public sealed class DependencyTests
     [InlineData("Swarm.Runtime")]
     public void UsefulAlone_SeesNothingOfOursButCore(string package) =>
         Assert.Empty(References(package).Where(r => r.StartsWith("Swarm.", StringComparison.Ordinal)).Except(["Swarm.Core", "Swarm.Api", Unix]));
+
+    // Other assemblies cannot implement such a member. DispatchProxy and libraries for mocks also fail if the member has a body.
+    [Theory]
+    [MemberData(nameof(Packages))]
+    public void PublicInterfaces_HaveNoInternalMembersToImplement(string package) => Assert.Empty(
+        from type in Assembly.Load(package).GetExportedTypes()
+        where type.IsInterface
+        from method in type.GetMethods(BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic)
+        where method.IsVirtual && (method.IsAssembly || method.IsFamilyAndAssembly)
+        select $"{type.Name}.{method.Name}");
 
     [Fact]
     public void OnlyUnix_DeclaresSystemCalls() => Assert.Empty(

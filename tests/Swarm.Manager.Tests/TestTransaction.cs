@@ -8,7 +8,7 @@ using Swarm.Store;
 namespace Swarm.Manager.Tests;
 
 /// <summary>A transaction that writes directly to a <see cref="TestState"/>.</summary>
-internal sealed class TestTransaction(TestState state) : IStoreTransaction
+internal sealed class TestTransaction(TestState state) : IStoreTransaction, IHostnameIndex
 {
     public ulong Index => state.View.Index;
 
@@ -73,7 +73,7 @@ internal sealed class TestTransaction(TestState state) : IStoreTransaction
 
     public IEnumerable<Resource> ResourcesByKind(string kind) => state.View.ResourcesByKind(kind);
 
-    IEnumerable<Node> IStoreReader.NodesWithHostname(string hostname) => ((IStoreReader)state.View).NodesWithHostname(hostname);
+    public IEnumerable<Node> NodesWithHostname(string hostname) => state.View.NodesWithHostname(hostname);
 
-    IEnumerable<Node> IStoreReader.NodesWithHostnameOf(string ownerId) => ((IStoreReader)state.View).NodesWithHostnameOf(ownerId);
+    public IEnumerable<Node> NodesWithHostnameOf(string ownerId) => state.View.NodesWithHostnameOf(ownerId);
 }

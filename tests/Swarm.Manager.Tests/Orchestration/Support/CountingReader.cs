@@ -6,7 +6,7 @@ using Swarm.Store;
 namespace Swarm.Orchestration.Tests.Support;
 
 /// <summary>Reads a store and counts the objects that are read.</summary>
-internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreReader
+internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreReader, IHostnameIndex
 {
     public ulong Index => inner.Index;
 
@@ -57,7 +57,7 @@ internal class CountingReader(IStoreReader inner, ReadCounter reads) : IStoreRea
 
     public IEnumerable<Resource> ResourcesByKind(string kind) => reads.List(inner.ResourcesByKind(kind));
 
-    IEnumerable<Node> IStoreReader.NodesWithHostname(string hostname) => reads.List(inner.NodesWithHostname(hostname));
+    public IEnumerable<Node> NodesWithHostname(string hostname) => reads.List(inner.NodesWithHostname(hostname));
 
-    IEnumerable<Node> IStoreReader.NodesWithHostnameOf(string ownerId) => reads.List(inner.NodesWithHostnameOf(ownerId));
+    public IEnumerable<Node> NodesWithHostnameOf(string ownerId) => reads.List(inner.NodesWithHostnameOf(ownerId));
 }

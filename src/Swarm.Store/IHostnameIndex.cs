@@ -1,0 +1,24 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api.Objects;
+
+namespace Swarm.Store;
+
+/// <summary>A reader with an index of host names. This is not a part of <see cref="IStoreReader"/>, because users implement that interface.</summary>
+internal interface IHostnameIndex
+{
+    /// <summary>Gets at least the nodes that own a host name, in the order of <see cref="IStoreReader.All"/>.</summary>
+    IEnumerable<Node> NodesWithHostname(string hostname);
+
+    /// <summary>Gets at least the nodes that report a host name that belongs to the given node, in the same order.</summary>
+    IEnumerable<Node> NodesWithHostnameOf(string ownerId);
+}
+
+/// <summary>Uses the <see cref="IHostnameIndex"/> of a reader. A reader without this index returns all nodes.</summary>
+internal static class HostnameLookups
+{
+    public static IEnumerable<Node> NodesWithHostname(this IStoreReader state, string hostname) =>
+        state is IHostnameIndex index ? index.NodesWithHostname(hostname) : state.All<Node>();
+
+    public static IEnumerable<Node> NodesWithHostnameOf(this IStoreReader state, string ownerId) =>
+        state is IHostnameIndex index ? index.NodesWithHostnameOf(ownerId) : state.All<Node>();
+}
