@@ -3,6 +3,7 @@ using System.Net;
 using Google.Protobuf.WellKnownTypes;
 using Microsoft.Extensions.Time.Testing;
 using Swarm.Api;
+using Swarm.Api.Ext;
 using Swarm.Api.Objects;
 using Swarm.Core;
 using Swarm.Manager.ControlApi;
@@ -11,6 +12,7 @@ using Swarm.Orchestration.Tests.Support;
 using Swarm.Security;
 using Swarm.Store;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
+using Reachability = Swarm.Api.RaftMemberStatus.Types.Reachability;
 
 namespace Swarm.Manager.Tests;
 
@@ -25,7 +27,7 @@ public sealed class FlatCostTests
     public void Step_InALargerCluster_ReadsAndAllocatesNoMore()
     {
         // The first run also pays for static fields.
-        Measure(nodes: 10);
+        Measure(nodes: 20);
         Dictionary<string, (long Reads, long Bytes)> small = Measure(nodes: 1_000);
         List<string> growing = [];
         for (int nodes = 10_000; nodes <= TestSeeds.Of(100_000, few: 10_000); nodes *= 10)
@@ -114,6 +116,7 @@ public sealed class FlatCostTests
         c.Step("a service is removed", static tx => tx.Remove<Service>("small"));
         Assert.Empty(c.State.TasksByService("small"));
         c.Step("time passes", static () => { });
+        MeasureDispatcher(c);
 
         c.EndRootChange();
         c.Step("a node goes DOWN after a change of the root", Report("n0000006", NodeState.Down));
@@ -123,8 +126,49 @@ public sealed class FlatCostTests
         c.Step(FirstDecision, Create("scaled", TestSpecs.Replicated("scaled", 0, static s => s.Annotations.Labels[ScalingSettings.ReplicasLabel] = "0..1")));
         c.Steps.Remove(FirstDecision);
         c.Step("a node goes DOWN while a service scales to zero", Report("n0000008", NodeState.Down));
+
+        c.Step("a manager is not reachable", () => c.SetLastManager(Reachability.Unreachable));
+        c.Step("a manager goes DOWN", Report("manager2", NodeState.Down));
+        c.Step("a node in another zone appears while a manager is away", static tx => Change<Node>(
+            tx, "n0000011", static n => n.WithSpec(n.Spec.WithAnnotations(new Annotations { Labels = { ["zone"] = "other" } }))));
+        c.Step("a manager returns, and a node waits to replace a manager", () => c.SetLastManager(Reachability.Reachable));
+        Assert.NotNull(c.Keeper.NextTimer);
         return c.Steps;
     }
+
+    // The other steps also send their changes of nodes and tasks to the dispatcher.
+    private static void MeasureDispatcher(LargeCluster c)
+    {
+        const string Own = "n0000009";
+        const string Moved = "n0000010";
+        DispatcherCore core = c.Dispatcher;
+        string session = "";
+        c.Step("a node opens a new session", () => session = c.OpenSession(Own, "10.7.7.1"));
+        Assert.Equal("10.7.7.1", c.State.Get<Node>(Own)!.Status.Addr);
+        c.Step("a node sends a heartbeat", () => core.OnHeartbeat(Own, session, c.Now));
+        c.Step("a node reports a status", () => core.OnStatuses(
+            1, Own, session, [new() { TaskId = "t0000009", Status = new ClusterTaskStatus { State = TaskState.Running, Message = "new" } }], c.Now));
+        Assert.Equal("new", c.State.Get<ClusterTask>("t0000009")!.Status.Message);
+
+        long link = c.NextStream();
+        var change = new ServedNodeChange
+        {
+            NodeId = Moved, Phase = ServedNodeChange.Types.Phase.Connected, IsNew = true,
+            Status = new NodeStatus { State = NodeState.Ready, Addr = "10.7.7.2" },
+        };
+        c.Step("a follower opens its link", () => core.OpenLink(link, "manager1", c.Now));
+        c.Step("a follower reports a node", () => core.OnReport(link, new ServedNodeChanges { Changes = { change } }, c.State.Index, c.Now));
+        Assert.Equal("10.7.7.2", c.State.Get<Node>(Moved)!.Status.Addr);
+        c.Step("a follower reports nothing", () => core.OnReport(link, new ServedNodeChanges(), c.State.Index, c.Now));
+
+        // Only this node gets the short period. Periods grow with the cluster, but this timer expires in the first second for all sizes.
+        c.Step("the heartbeat period changes", static tx => Change<Cluster>(tx, "cluster", static c => WithPeriod(c, TimeSpan.FromMilliseconds(1))));
+        c.Step("the timer for the heartbeats of a node expires", () => core.OnHeartbeat(Own, session, c.Now));
+        Assert.Equal((NodeState.Down, 1), (c.State.Get<Node>(Own)!.Status.State, core.LostNodes));
+    }
+
+    private static Cluster WithPeriod(Cluster cluster, TimeSpan period) =>
+        cluster.WithSpec(cluster.Spec.WithDispatcher(new DispatcherConfig { HeartbeatPeriod = Duration.FromTimeSpan(period) }));
 
     private static Action<IStoreTransaction> Create(string id, ServiceSpec spec) =>
         tx => tx.Create(new Service { Id = id, SpecVersion = new ObjectVersion { Index = 1 }, Spec = spec });
@@ -136,8 +180,8 @@ public sealed class FlatCostTests
         where T : class, IStoreObject => tx.Update(change(tx.Get<T>(id)!));
 
     /// <summary>
-    /// A leader with the standard controllers and the state machines of its reactors. Each node has one task. A change of the
-    /// root certificate is in progress.
+    /// A leader with the standard controllers and the state machines of its reactors. Each worker has one task. A change of the
+    /// root certificate is in progress. The heartbeat period is longer than the test.
     /// </summary>
     private sealed class LargeCluster : IDisposable
     {
@@ -148,12 +192,10 @@ public sealed class FlatCostTests
 
         private readonly FakeTimeProvider _time = new();
         private readonly ReadCounter _reads = new();
-        private readonly DispatcherOutputs _outputs = new();
         private readonly EngineDescription _engine = new() { Labels = { [ManagerSite.Label] = "10.9.9.9:1", [DockerWorkers.GossipLabel] = "true" } };
         private readonly NodeRequestsCore _requests = new(new NodeRequestOptions(), new SeededIdGenerator(new SeededRandom(1)));
         private readonly LogBrokerCore _logs = new(new LogBrokerOptions(), new SeededIdGenerator(new SeededRandom(2)));
         private readonly RootRotationCore _roots;
-        private readonly AssignmentStreams _assignments;
         private readonly IReactorCore[] _cores;
         private readonly ManualMailbox _mailbox;
         private readonly LocalProposer _log;
@@ -161,6 +203,7 @@ public sealed class FlatCostTests
         private readonly FeedReader _changes;
         private readonly SimulatedAgents _agents;
         private long _streams;
+        private string _lastSession = "";
 
         public LargeCluster(int nodes)
         {
@@ -175,11 +218,12 @@ public sealed class FlatCostTests
             _changes.TryRead(out _);
             _agents = new SimulatedAgents(_writer.Feed, Run);
 
-            var keeper = new ManagerKeeperCore(wanted: 1, Manager);
-            keeper.OnMembers([new ManagerMember(Manager, "10.8.8.8:4242", true, RaftMemberStatus.Types.Reachability.Reachable)], Now);
+            SetLastManager(Reachability.Reachable);
             _roots = new RootRotationCore(new CaOptions(), Issuer);
-            _assignments = new AssignmentStreams(new DispatcherOptions(), _outputs);
-            _cores = [Networks, _requests, _logs, _roots, keeper, new RoleCore(TimeSpan.FromSeconds(1)), new VolumesCore(), new ScalingCore(Read)];
+            _cores =
+            [
+                Dispatcher, Networks, _requests, _logs, _roots, Keeper, new RoleCore(TimeSpan.FromSeconds(1)), new VolumesCore(), new ScalingCore(Read),
+            ];
             Array.ForEach(_cores, core => core.StartLeading(Read(), Now));
             Introduction.Reset(State.All<Node>());
             foreach (Node node in State.All<Node>().Take(MaxNodesWithStreams))
@@ -196,6 +240,10 @@ public sealed class FlatCostTests
         public SimulatedCertificateIssuer Issuer { get; } = new(new SeededRandom(3));
 
         public NetworksCore Networks { get; } = new(new NetworkStreamOptions());
+
+        public ManagerKeeperCore Keeper { get; } = new(wanted: 3, Manager);
+
+        public DispatcherCore Dispatcher { get; } = new(new DispatcherOptions(), Manager, new SeededRandom(4), new SeededIdGenerator(new SeededRandom(5)));
 
         public WorkerIntroduction Introduction { get; } = new(new WorkerIntroductionOptions(), seed: 1);
 
@@ -219,14 +267,29 @@ public sealed class FlatCostTests
         {
             (long reads, long bytes) = (_reads.Count, GC.GetAllocatedBytesForCurrentThread());
             work();
+            TakeOutputs();
             Advance(seconds: 7);
             Steps.Add(name, (_reads.Count - reads, GC.GetAllocatedBytesForCurrentThread() - bytes));
             Assert.Equal(0, _writer.Counters.Errors);
         }
 
+        public long NextStream() => ++_streams;
+
+        public void SetLastManager(Reachability last) => Keeper.OnMembers(
+            [.. Enumerable.Range(0, 3).Select(i => new ManagerMember($"manager{i}", $"10.8.8.{i}:4242", i == 0, i == 2 ? last : Reachability.Reachable))], Now);
+
+        /// <summary>Opens a session and its stream of assignments, and returns its id.</summary>
+        public string OpenSession(string nodeId, string address)
+        {
+            Dispatcher.OpenSession(NextStream(), nodeId, "", null, address, Now);
+            TakeOutputs();
+            Dispatcher.OpenAssignments(NextStream(), nodeId, _lastSession, Now);
+            return _lastSession;
+        }
+
         public void OpenStreams(string nodeId)
         {
-            _assignments.Open(++_streams, nodeId, Read(), Now);
+            OpenSession(nodeId, State.Get<Node>(nodeId)!.Status.Addr);
             Networks.Open(_streams, nodeId, Now);
             _requests.Follow(_streams, nodeId, Now);
             _logs.Listen(_streams, nodeId);
@@ -251,7 +314,7 @@ public sealed class FlatCostTests
             {
                 CaCert = Issuer.CreateRoot(Now).CertificatePem, RootRotation = new RootRotation { CaCert = Issuer.CreateRoot(Now).CertificatePem },
             };
-            yield return TestObjects.Cluster().WithRootCa(root).WithMeta(meta);
+            yield return WithPeriod(TestObjects.Cluster(), TimeSpan.FromHours(1)).WithRootCa(root).WithMeta(meta);
 
             ServiceSpec spec = TestSpecs.Replicated("large", (ulong)nodes);
             yield return new Service { Id = "large", Meta = meta, Spec = spec, SpecVersion = version };
@@ -267,8 +330,12 @@ public sealed class FlatCostTests
                 Status = new NodeStatus { State = NodeState.Ready, Addr = address },
             };
 
-            yield return CreateNode(
-                Manager, "10.8.8.8", new NodeSpec { DesiredRole = NodeRole.Manager, Availability = NodeSpec.Types.Availability.Pause });
+            for (int i = 0; i < 3; i++)
+            {
+                yield return CreateNode(
+                    $"manager{i}", $"10.8.8.{i}", new NodeSpec { DesiredRole = NodeRole.Manager, Availability = NodeSpec.Types.Availability.Pause });
+            }
+
             for (int i = 0; i < nodes; i++)
             {
                 Node node = CreateNode($"n{i:D7}", $"10.{i >> 16}.{(i >> 8) & 255}.{i & 255}", worker);
@@ -301,7 +368,6 @@ public sealed class FlatCostTests
                 _time.Advance(TimeSpan.FromSeconds(1));
                 _mailbox.Pump();
                 DeliverChanges();
-                _assignments.OnTimer(Read(), Now);
                 foreach (IReactorCore core in _cores.Where(c => c.NextTimer <= Now))
                 {
                     core.OnTimer(Now);
@@ -319,17 +385,8 @@ public sealed class FlatCostTests
                 foreach (StoreChange change in item.Changes)
                 {
                     Introduction.OnChanged(change);
-                    if (change.Subject is ClusterTask)
-                    {
-                        _assignments.OnTaskChanged((ClusterTask?)change.Old, (ClusterTask?)change.New);
-                    }
-                    else if (change.Subject is Secret)
-                    {
-                        _assignments.OnDependencyChanged(ResourceType.Secret, change.Subject.Id);
-                    }
                 }
 
-                _assignments.Flush(view, Now);
                 foreach (IReactorCore core in _cores)
                 {
                     core.OnChanges(view, item.Changes, Now);
@@ -341,9 +398,21 @@ public sealed class FlatCostTests
 
         private void TakeOutputs()
         {
-            foreach (ReactorOutput.Send send in _outputs.Take().OfType<ReactorOutput.Send>())
+            while (Dispatcher.Outputs.Take() is { Count: > 0 } outputs)
             {
-                _assignments.OnDrained(send.Stream, Read(), Now);
+                foreach (ReactorOutput output in outputs)
+                {
+                    if (output is ReactorOutput.Send send)
+                    {
+                        _lastSession = (send as ReactorOutput.Send<SessionMessage>)?.Message.SessionId ?? _lastSession;
+                        Dispatcher.OnDrained(send.Stream, Now);
+                    }
+                    else if (output is DispatcherOutput.Post post)
+                    {
+                        Run(post.Command.Apply);
+                        Dispatcher.OnPosted(post.Id, null, Now);
+                    }
+                }
             }
 
             if (_roots.Outputs.Take().Count > 0)

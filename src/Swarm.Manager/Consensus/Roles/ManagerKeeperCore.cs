@@ -6,6 +6,7 @@ using Swarm.Manager.ControlApi;
 using Swarm.Security;
 using Swarm.Specs;
 using Swarm.Store;
+using static Swarm.Manager.ManagerCandidates;
 using NodeState = Swarm.Api.NodeStatus.Types.State;
 
 namespace Swarm.Manager;
@@ -28,9 +29,6 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     public static readonly TimeSpan DemotionPause = TimeSpan.FromMinutes(1);
 
     private const int MaxDoublings = 6;
-
-    // If more nodes have the same host name, one check in each interval costs less than a comparison after each change.
-    private const int MaxSameName = 16;
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(5);
 
@@ -46,7 +44,6 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private Dictionary<string, DateTimeOffset> _awaySince = [];
 
     private IReadOnlyList<ManagerMember> _members = [];
-    private IStoreReader? _view;
     private ManagerChange? _inFlight;
 
     // The time since which all managers are healthy, but there are too many, or another node has a better site.
@@ -55,8 +52,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     private int _reportedCount;
     private DateTimeOffset _reportsFrom;
 
-    // The managers, if the last check found nothing to do and no later change can alter this result. Then no check must read all nodes.
-    private ManagerSite[]? _idleSites;
+    // Null unless this manager is the leader.
+    private ManagerCandidates? _candidates;
 
     public IReadOnlyCollection<ObjectKind> Kinds => [ObjectKind.Node];
 
@@ -67,19 +64,20 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     public void StartLeading(IStoreReader view, DateTimeOffset now)
     {
         StopLeading();
-        (_view, _reportsFrom) = (view, now + ReportDelay);
+        (_candidates, _reportsFrom) = (new ManagerCandidates(view, _pauses.IsSet), now + ReportDelay);
         Check(now);
     }
 
     public void StopLeading()
     {
-        (_view, _inFlight, NextTimer, _reportedCount, _idleSites) = (null, null, null, 0, null);
+        (_candidates, _inFlight, NextTimer, _reportedCount) = (null, null, null, 0);
         RestartDelays();
     }
 
     // Followers also note demotions: a leader that is demoted transfers its leadership to one of them.
     public void OnChanges(IStoreReader view, IEnumerable<StoreChange> changes, DateTimeOffset now)
     {
+        _candidates?.View = view;
         foreach (StoreChange change in changes)
         {
             if (change.Old is Node old)
@@ -87,17 +85,12 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
                 OnNodeChanged(old, change.New as Node, now);
             }
 
-            if (_view is not null && (change.New ?? change.Old) is Node)
+            if (_candidates is not null && change.Subject is Node)
             {
                 NextTimer ??= now + CheckInterval;
-                if (_idleSites is { } sites && (CanMatter(change.Old as Node, sites, view) || CanMatter(change.New as Node, sites, view)))
-                {
-                    _idleSites = null;
-                }
+                _candidates.OnNodeChanged(change.Old as Node, change.New as Node);
             }
         }
-
-        _view = _view is null ? null : view;
     }
 
     public void OnTimer(DateTimeOffset now) => Check(now);
@@ -105,7 +98,6 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
     /// <summary>Processes the current members of the Raft group and their status.</summary>
     public void OnMembers(IReadOnlyList<ManagerMember> members, DateTimeOffset now)
     {
-        _idleSites = members.SequenceEqual(_members) ? _idleSites : null;
         _members = members;
         Check(now);
     }
@@ -135,35 +127,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         }
     }
 
-    private static bool IsManager(Node? node) => node?.Spec?.DesiredRole == NodeRole.Manager;
-
     private static bool IsHealthy(ManagerMember? member) =>
         member is { IsLearner: false, Reachability: RaftMemberStatus.Types.Reachability.Reachable };
-
-    private static bool IsBetter(ManagerSite candidate, ManagerSite manager, ManagerSite[] managers) =>
-        candidate.Overlap(managers.Where(other => other != manager)) < manager.Overlap(managers);
-
-    // Checks whether a node can cause a change while all managers are healthy.
-    private bool CanMatter(Node? node, ManagerSite[] managers, IStoreReader view)
-    {
-        if (node is null || IsManager(node) || ManagerSite.GetOfferedAddress(node) is not { Length: > 0 } address)
-        {
-            return IsManager(node);
-        }
-
-        var site = new ManagerSite(node, address);
-        if (IsCandidate(node) && (managers.Length < wanted || managers.Any(m => IsBetter(site, m, managers))))
-        {
-            return true;
-        }
-
-        // A successor has the same host name. Nodes with exactly this name are the first in the list.
-        string name = node.Description.Hostname;
-        Node[] sameName = [.. view.ByNamePrefix<Node>(name).TakeWhile(n => ObjectNaming.GetName(n).Length == name.Length).Take(MaxSameName)];
-        return sameName.Length == MaxSameName || sameName.Any(other => IsReplaced(node, other) || IsReplaced(other, node));
-
-        static bool IsReplaced(Node former, Node next) => former.Status?.State == NodeState.Down && ManagerSite.IsSuccessor(former, next, ChangeDelay);
-    }
 
     private void OnNodeChanged(Node old, Node? node, DateTimeOffset now)
     {
@@ -178,7 +143,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         }
         else if (!IsManager(old) && IsManager(node))
         {
-            _choiceOfOperator = _view is not null && _inFlight?.Node.Id != node.Id ? node.Id : "";
+            _choiceOfOperator = _candidates is not null && _inFlight?.Node.Id != node.Id ? node.Id : "";
         }
         else if (old.Status?.State == NodeState.Down && node.Status?.State != NodeState.Down)
         {
@@ -203,7 +168,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
     private void Check(DateTimeOffset now)
     {
-        if (_view is null || _idleSites is not null)
+        if (_candidates is null)
         {
             NextTimer = null;
             return;
@@ -215,8 +180,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             // The node can be promoted again.
         }
 
-        Node[] nodes = [.. _view.All<Node>()];
-        Node[] managers = Array.FindAll(nodes, IsManager);
+        Node[] managers = _candidates.GetManagers();
         var awaySince = new Dictionary<string, DateTimeOffset>(StringComparer.Ordinal);
         foreach (Node manager in managers)
         {
@@ -231,7 +195,7 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         }
 
         _awaySince = awaySince;
-        if (CanChange(managers) && Decide(nodes, managers, now) is { } change)
+        if (CanChange(managers) && Decide(_candidates, managers, now) is { } change)
         {
             _inFlight = change with { Managers = [.. managers.Select(static n => n.Id)] };
             Outputs.Add(_inFlight);
@@ -239,7 +203,6 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
         bool isIdle = _inFlight is null && _awaySince.Count == 0 && _improvableSince is null && _pauses.Next is null && now >= _reportsFrom;
         NextTimer = isIdle ? null : now + CheckInterval;
-        _idleSites = isIdle ? GetSites(managers) : null;
     }
 
     // Only the status list of a leader says who is reachable. A member that is not a manager means that a demotion is in progress.
@@ -248,12 +211,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
         && 2 * _members.Count(IsHealthy) > _members.Count(static m => !m.IsLearner)
         && _members.All(m => managers.Any(n => n.Id == m.NodeId));
 
-    private ManagerChange? Decide(Node[] nodes, Node[] managers, DateTimeOffset now)
+    private ManagerChange? Decide(ManagerCandidates candidates, Node[] managers, DateTimeOffset now)
     {
-        ILookup<string, Node> ready = nodes.Where(static n => n.Status?.State == NodeState.Ready && ManagerSite.GetOfferedAddress(n).Length > 0)
-            .ToLookup(ManagerSite.GetOfferedAddress, StringComparer.Ordinal);
-        Node? FindSuccessor(Node node) => node.Status?.State != NodeState.Down || IsHealthy(FindMember(node)) ? null
-            : ready[ManagerSite.GetOfferedAddress(node)].FirstOrDefault(next => ManagerSite.IsSuccessor(node, next, ChangeDelay));
+        Node? FindSuccessor(Node node) => IsHealthy(FindMember(node)) ? null : candidates.FindSuccessor(node);
         bool IsLost(Node node) => FindSuccessor(node) is not null
             || now - _awaySince.GetValueOrDefault(node.Id, now) >= (FindMember(node) is null ? JoinTimeout : ChangeDelay);
 
@@ -265,13 +225,9 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
                 : null;
         }
 
-        ManagerSite[] sites = GetSites(managers);
-        bool isOneMachine = sites.All(static site => site.IsLoopback);
-        ManagerSite[] candidates =
-        [
-            .. nodes.Where(IsCandidate).Select(static n => new ManagerSite(n, ManagerSite.GetOfferedAddress(n)))
-                .Where(site => isOneMachine || !site.IsLoopback),
-        ];
+        ManagerSite[] sites = [.. managers.Select(n => new ManagerSite(n, FindMember(n)!.Addr))];
+        candidates.SetSites(sites);
+        int available = candidates.Count(max: wanted);
 
         // A lost manager counts for the majority but never votes, so its demotion comes first. Without another node, a single lost manager
         // stays: the remaining number would be even, and the manager can still return.
@@ -281,23 +237,24 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             return new(ManagerChangeKind.Demote, replaced, DescribeSuccessor(FindSuccessor(replaced)!));
         }
 
-        if (lost.Length > 1 || (lost.Length == 1 && (candidates.Length > 0 || managers.Length > wanted || managers.Length % 2 == 0)))
+        if (lost.Length > 1 || (lost.Length == 1 && (available > 0 || managers.Length > wanted || managers.Length % 2 == 0)))
         {
             return new(ManagerChangeKind.Demote, lost[0], $"it was not reachable for {GoDuration.Format(ChangeDelay)}");
         }
 
-        int possible = Math.Min(wanted, managers.Length + candidates.Length);
+        int possible = Math.Min(wanted, managers.Length + available);
         int target = possible % 2 == 0 ? possible - 1 : possible;
         if (managers.Length < target)
         {
             // If the target needs a node whose promotion has failed before, try that node first. Another failure then leaves an odd number.
             _improvableSince = null;
-            bool needsRetry = managers.Length + candidates.Count(c => !HasFailed(c)) < target;
-            Node best = candidates.Where(c => HasFailed(c) == needsRetry).MinBy(c => Rank(c, sites))!.Node;
+            ManagerSite[] all = candidates.Read(onlyBetter: false);
+            bool needsRetry = managers.Length + all.Count(c => !HasFailed(c)) < target;
+            Node best = all.Where(c => HasFailed(c) == needsRetry).MinBy(c => Rank(c, sites))!.Node;
             return new(ManagerChangeKind.Promote, best, $"the cluster has {managers.Length} of {wanted} managers");
         }
 
-        if (Array.Find(nodes, n => !IsManager(n) && FindSuccessor(n) is not null) is { } former)
+        if (candidates.FindReplacedWorker() is { } former)
         {
             return new(ManagerChangeKind.Remove, former, DescribeSuccessor(FindSuccessor(former)!));
         }
@@ -307,13 +264,13 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             ReportCount(target);
         }
 
-        ManagerChange? improvement = _awaySince.Count > 0 ? null : FindImprovement(sites, candidates, target);
-        _improvableSince = improvement is null ? null : _improvableSince ?? now;
-        return now - _improvableSince >= ChangeDelay ? improvement : null;
+        bool canImprove = _awaySince.Count == 0 && (managers.Length > target || candidates.HasBetter);
+        _improvableSince = canImprove ? _improvableSince ?? now : null;
+        return now - _improvableSince >= ChangeDelay ? Improve(sites, candidates, target) : null;
     }
 
     // A manager moves in two steps: first the promotion, then the demotion. Each move lowers the overlap, so the moves end.
-    private ManagerChange? FindImprovement(ManagerSite[] managers, ManagerSite[] candidates, int target)
+    private ManagerChange Improve(ManagerSite[] managers, ManagerCandidates candidates, int target)
     {
         if (managers.Length > target)
         {
@@ -321,9 +278,8 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
             return new(ManagerChangeKind.Demote, worst, $"the cluster has {managers.Length} managers, and keeps {target}");
         }
 
-        return candidates.Where(c => managers.Any(m => IsBetter(c, m, managers))).MinBy(c => Rank(c, managers)) is { } better
-            ? new(ManagerChangeKind.Promote, better.Node, "it replaces a manager that shares a machine or a zone with another manager")
-            : null;
+        Node better = candidates.Read(onlyBetter: true).MinBy(c => Rank(c, managers))!.Node;
+        return new(ManagerChangeKind.Promote, better, "it replaces a manager that shares a machine or a zone with another manager");
     }
 
     private static string DescribeSuccessor(Node next) => $"its machine has joined again as node {next.Id}";
@@ -340,13 +296,6 @@ internal sealed class ManagerKeeperCore(int wanted, string ownNodeId) : IReactor
 
         _reportedCount = count;
     }
-
-    private bool IsCandidate(Node node) =>
-        node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
-        && node.Spec.Availability != NodeSpec.Types.Availability.Drain
-        && ManagerSite.GetOfferedAddress(node).Length > 0 && !_pauses.IsSet(node.Id);
-
-    private ManagerSite[] GetSites(Node[] managers) => [.. managers.Select(n => new ManagerSite(n, FindMember(n)!.Addr))];
 
     private bool HasFailed(ManagerSite candidate) => _failedPromotions.ContainsKey(candidate.Node.Id);
 

@@ -34,6 +34,11 @@ internal sealed class ManagerSite(Node node, string address)
     /// <summary>Gets the value of <see cref="Label"/>. Empty if the leader must not promote the node.</summary>
     public static string GetOfferedAddress(Node node) => node.Description?.Engine?.Labels.GetValueOrDefault(Label) ?? "";
 
+    /// <summary>Gets a key that is equal for a node and its successor: the address and the host name. Empty if the node can have none.</summary>
+    public static string GetMachine(Node? node) =>
+        node?.Description?.Hostname is { Length: > 0 } name && GetOfferedAddress(node) is { Length: > 0 } offered
+            && !offered.EndsWith(":0", StringComparison.Ordinal) ? $"{offered} {name.ToUpperInvariant()}" : "";
+
     /// <summary>Checks whether the machine of a node has lost its state directory, and has joined again as another node.</summary>
     /// <param name="former">A node that is DOWN.</param>
     /// <param name="next">A node that is READY.</param>
@@ -41,16 +46,18 @@ internal sealed class ManagerSite(Node node, string address)
     public static bool IsSuccessor(Node former, Node next, TimeSpan maxOverlap)
     {
         // Two programs on one machine can have the same host name. They differ in their ports, or they have run at the same time.
-        string offered = GetOfferedAddress(former);
         DateTimeOffset? joined = next.Meta?.CreatedAt.ToTime();
-        return offered.Length > 0 && !offered.EndsWith(":0", StringComparison.Ordinal) && offered == GetOfferedAddress(next)
-            && HaveSameName(former, next)
+        return GetMachine(former) is { Length: > 0 } machine && machine == GetMachine(next)
             && joined > former.Meta?.CreatedAt.ToTime() && former.Meta?.UpdatedAt.ToTime() - joined < maxOverlap;
     }
 
     /// <summary>Measures how much this site shares with other sites. 0: no fault of a machine or of a zone affects two of them.</summary>
     public int Overlap(IEnumerable<ManagerSite> sites) => sites.Where(other => other != this).Sum(other =>
         (other._host == _host ? MachineWeight : 0) + (HaveSameName(other.Node, node) ? MachineWeight : 0) + (other._zone == _zone ? 1 : 0));
+
+    /// <summary>Checks whether another site has the same overlap with all sites.</summary>
+    public bool IsSameAs(ManagerSite other) =>
+        _host == other._host && _zone == other._zone && node.Description?.Hostname == other.Node.Description?.Hostname;
 
     private static bool HaveSameName(Node a, Node b) =>
         a.Description?.Hostname is { Length: > 0 } name && name.Equals(b.Description?.Hostname, StringComparison.OrdinalIgnoreCase);

@@ -1,0 +1,144 @@
+// SPDX-License-Identifier: Apache-2.0
+using Swarm.Api;
+using Swarm.Api.Objects;
+using Swarm.Store;
+using NodeState = Swarm.Api.NodeStatus.Types.State;
+
+namespace Swarm.Manager;
+
+/// <summary>
+/// The indexes of <see cref="ManagerKeeperCore"/> for one leadership term. With them, a check reads all nodes only to choose a manager, or
+/// after the managers or their sites have changed. Not thread-safe.
+/// </summary>
+internal sealed class ManagerCandidates
+{
+    private readonly Func<string, bool> _isPaused;
+
+    // The ids of the nodes that can become managers, and of those among them that have a better site than a manager.
+    private readonly SortedSet<string> _usable = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _better = new(StringComparer.Ordinal);
+
+    // The ids of the nodes by ManagerSite.GetMachine, and the machines that can have a replaced worker.
+    private readonly Dictionary<string, List<string>> _machines = new(StringComparer.Ordinal);
+    private readonly SortedSet<string> _unchecked = new(StringComparer.Ordinal);
+
+    private string[]? _managerIds;
+    private ManagerSite[] _sites = [];
+
+    /// <summary>Reads all nodes.</summary>
+    /// <param name="view">The current state.</param>
+    /// <param name="isPaused">Checks whether the node with an id must not be promoted now.</param>
+    public ManagerCandidates(IStoreReader view, Func<string, bool> isPaused)
+    {
+        (View, _isPaused) = (view, isPaused);
+        foreach (Node node in view.All<Node>())
+        {
+            UpdateMachine(null, node);
+        }
+    }
+
+    /// <summary>The current state. Call <see cref="OnNodeChanged"/> for each node that differs from the former state.</summary>
+    public IStoreReader View { get; set; }
+
+    /// <summary>True if a candidate has a better site than a manager.</summary>
+    public bool HasBetter => _better.Any(id => !_isPaused(id));
+
+    public static bool IsManager(Node? node) => node?.Spec?.DesiredRole == NodeRole.Manager;
+
+    /// <summary>Processes the change of a node. The old node is null for a new node, and the new node is null after a removal.</summary>
+    public void OnNodeChanged(Node? old, Node? node)
+    {
+        _managerIds = IsManager(old) == IsManager(node) ? _managerIds : null;
+        UpdateMachine(old, node);
+        UpdateCandidate((node ?? old)!.Id, node);
+    }
+
+    /// <summary>Gets the nodes with the desired role of a manager, in the order of the store.</summary>
+    public Node[] GetManagers()
+    {
+        _managerIds ??= [.. View.All<Node>().Where(IsManager).Select(static n => n.Id)];
+        return Array.ConvertAll(_managerIds, id => View.Get<Node>(id)!);
+    }
+
+    /// <summary>Sets the sites of the managers. Call it before you use the candidates.</summary>
+    public void SetSites(ManagerSite[] sites)
+    {
+        if (sites.Length == _sites.Length && sites.Zip(_sites).All(static pair => pair.First.IsSameAs(pair.Second)))
+        {
+            return;
+        }
+
+        _sites = sites;
+        foreach (Node node in View.All<Node>())
+        {
+            UpdateCandidate(node.Id, node);
+        }
+    }
+
+    /// <summary>Counts the candidates, up to a maximum.</summary>
+    public int Count(int max) => _usable.Where(id => !_isPaused(id)).Take(max).Count();
+
+    /// <summary>Reads all candidates, or only those with a better site than a manager, in the order of the store.</summary>
+    public ManagerSite[] Read(bool onlyBetter) =>
+    [
+        .. View.All<Node>().Where(n => (onlyBetter ? _better : _usable).Contains(n.Id) && !_isPaused(n.Id))
+            .Select(static n => new ManagerSite(n, ManagerSite.GetOfferedAddress(n))),
+    ];
+
+    /// <summary>Finds the node as which the machine of a DOWN node has joined again.</summary>
+    public Node? FindSuccessor(Node node) => node.Status?.State != NodeState.Down ? null : ReadMachine(ManagerSite.GetMachine(node))
+        .FirstOrDefault(next => next.Status?.State == NodeState.Ready && ManagerSite.IsSuccessor(node, next, ManagerKeeperCore.ChangeDelay));
+
+    /// <summary>Finds a worker that has a successor.</summary>
+    public Node? FindReplacedWorker()
+    {
+        while (_unchecked.Min is { } machine)
+        {
+            if (ReadMachine(machine).FirstOrDefault(n => !IsManager(n) && FindSuccessor(n) is not null) is { } former)
+            {
+                return former;
+            }
+
+            _unchecked.Remove(machine);
+        }
+
+        return null;
+    }
+
+    private static void Set(SortedSet<string> set, string item, bool isMember) => _ = isMember ? set.Add(item) : set.Remove(item);
+
+    private IEnumerable<Node> ReadMachine(string machine) => (_machines.GetValueOrDefault(machine) ?? []).Select(id => View.Get<Node>(id)!);
+
+    private void UpdateCandidate(string id, Node? node)
+    {
+        ManagerSite? site = node is { Role: NodeRole.Worker, Status.State: NodeState.Ready, Spec.DesiredRole: NodeRole.Worker }
+            && node.Spec.Availability != NodeSpec.Types.Availability.Drain
+            && ManagerSite.GetOfferedAddress(node) is { Length: > 0 } address ? new ManagerSite(node, address) : null;
+        bool isUsable = site is not null && (!site.IsLoopback || _sites.All(static s => s.IsLoopback));
+        Set(_usable, id, isUsable);
+        Set(_better, id, isUsable && _sites.Any(m => site!.Overlap(_sites.Where(other => other != m)) < m.Overlap(_sites)));
+    }
+
+    private void UpdateMachine(Node? old, Node? node)
+    {
+        (string former, string machine) = (ManagerSite.GetMachine(old), ManagerSite.GetMachine(node));
+        if (former != machine && _machines.TryGetValue(former, out List<string>? left) && left.Remove(old!.Id) && left.Count == 0)
+        {
+            _machines.Remove(former);
+            _unchecked.Remove(former);
+        }
+
+        if (machine.Length == 0)
+        {
+            return;
+        }
+
+        List<string> ids = _machines[machine] = _machines.GetValueOrDefault(machine) ?? [];
+        if (former != machine)
+        {
+            ids.Add(node!.Id);
+        }
+
+        Set(_unchecked, machine, ids.Count > 1);
+    }
+}
