@@ -61,3 +61,22 @@ internal static class ClusterAuthority
     public static string GetNewestRootDigest(Cluster cluster) => ClusterCa.DigestOf(
         PemCertificates.Normalize(cluster.RootCa?.RootRotation?.CaCert ?? cluster.RootCa?.CaCert ?? ByteString.Empty));
 }
+
+/// <summary>Keeps the certificate authority until the root changes. Reading its key takes much longer than a signature. Thread-safe.</summary>
+internal sealed class AuthorityCache(CertificateIssuer issuer)
+{
+    private volatile Opened? _opened;
+
+    /// <inheritdoc cref="ClusterAuthority.Open(CertificateIssuer, Cluster, ByteString)"/>
+    public ClusterCa Get(Cluster cluster, ByteString crossCertificates)
+    {
+        if (_opened is not { } opened || !Equals(opened.Root, cluster.RootCa) || !opened.CrossCertificates.Equals(crossCertificates))
+        {
+            _opened = opened = new Opened(cluster.RootCa, crossCertificates, ClusterAuthority.Open(issuer, cluster, crossCertificates));
+        }
+
+        return opened.Authority;
+    }
+
+    private sealed record Opened(RootCA? Root, ByteString CrossCertificates, ClusterCa Authority);
+}

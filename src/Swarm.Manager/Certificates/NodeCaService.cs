@@ -25,7 +25,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
     private readonly Reactor _reactor;
     private readonly ExternalSigner _external;
     private readonly ILogger _logger;
-    private (Cluster Cluster, ByteString CrossCertificates, ClusterCa Authority)? _opened;
+    private readonly AuthorityCache _authority;
 
     /// <summary>Creates the service. Call <see cref="Start"/> to start it.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -48,6 +48,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         _writer = writer;
         _options = options;
         _issuer = issuer;
+        _authority = new AuthorityCache(issuer);
         _external = new ExternalSigner(external, issuer);
         _logger = logger ?? NullLogger.Instance;
         _core = new CaCore(options);
@@ -152,7 +153,7 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
         {
             Cluster cluster = request.Cluster;
             TimeSpan life = (cluster.Spec?.CaConfig?.NodeCertExpiry).OrDefault(SwarmDefaults.NodeCertificateExpiry);
-            ByteString certificate = GetAuthority(cluster, request.CrossCertificates).IssueNodeCertificate(
+            ByteString certificate = _authority.Get(cluster, request.CrossCertificates).IssueNodeCertificate(
                 request.Request, request.NodeId, request.Role, cluster.Id, life, _reactor.Mailbox.Time.GetUtcNow());
             _core.OnSigned(request, certificate, "");
         }
@@ -189,16 +190,5 @@ internal sealed class NodeCaService : NodeCA.NodeCABase, IAsyncDisposable, IStar
             RootsLog.NotSigned(_logger, request.NodeId, e.Message);
             _reactor.Step(now => _core.OnSignatureDelayed(request, now));
         }
-    }
-
-    private ClusterCa GetAuthority(Cluster cluster, ByteString crossCertificates)
-    {
-        if (_opened is not { } opened || !Equals(opened.Cluster.RootCa, cluster.RootCa)
-            || !opened.CrossCertificates.Equals(crossCertificates))
-        {
-            _opened = opened = (cluster, crossCertificates, ClusterAuthority.Open(_issuer, cluster, crossCertificates));
-        }
-
-        return opened.Authority;
     }
 }

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+using Google.Protobuf;
 using Swarm.Api;
 using Swarm.Api.Objects;
 using Swarm.Core;
@@ -26,7 +27,7 @@ internal sealed class ManagerWorld
     {
         Loop = new SimulationLoop(seed);
         _random = Loop.ForkRandom();
-        Issuer = new SimulatedCertificateIssuer(Loop.ForkRandom());
+        Issuer = new RecordingIssuer(Loop.ForkRandom());
         Network = new InMemoryNetwork(new InMemoryNetworkOptions { Issuer = Issuer }, _log);
         _managerHost = Loop.AddHost("manager");
         var ids = new SeededIdGenerator(Loop.ForkRandom());
@@ -61,7 +62,7 @@ internal sealed class ManagerWorld
 
     public SimulationLoop Loop { get; }
 
-    public SimulatedCertificateIssuer Issuer { get; }
+    public RecordingIssuer Issuer { get; }
 
     public InMemoryNetwork Network { get; }
 
@@ -126,4 +127,17 @@ internal sealed class ManagerWorld
 
     public List<ClusterTask> Running(string serviceId) =>
         [.. State.TasksByService(serviceId).Where(task => task.ObservedState() == TaskState.Running)];
+}
+
+/// <summary>Records the root of each signature. The real issuer reads the key again for each new object.</summary>
+internal sealed class RecordingIssuer(SeededRandom random) : SimulatedCertificateIssuer(random)
+{
+    public List<CertificateKeyPair> Roots { get; } = [];
+
+    internal override ByteString Issue(
+        CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
+    {
+        Roots.Add(root);
+        return base.Issue(root, requestPem, subject, notBefore, notAfter);
+    }
 }

@@ -37,6 +37,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     private readonly StateReader _state;
     private readonly ILogger _logger;
     private readonly ExternalSigner _external;
+    private readonly AuthorityCache _authority;
 
     /// <summary>Creates the service.</summary>
     /// <param name="writer">The writer of the store.</param>
@@ -66,6 +67,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
         _managers = managers;
         _state = new StateReader(writer, read ?? (_ => Task.FromResult(_writer.Committed)));
         _logger = logger ?? NullLogger.Instance;
+        _authority = new AuthorityCache(issuer);
         _external = new ExternalSigner(external, issuer);
     }
 
@@ -138,7 +140,7 @@ internal sealed class ClientsService : Api.Ext.Clients.ClientsBase
     {
         if (ExternalSigner.GetAddresses(cluster).Count == 0)
         {
-            return ClusterAuthority.Open(_issuer, cluster, _writer.Committed)
+            return _authority.Get(cluster, FormerRoots.Read(_writer.Committed))
                 .IssueClientCertificate(request.Csr, id, request.ReadOnly, cluster.Id, validity, now);
         }
 

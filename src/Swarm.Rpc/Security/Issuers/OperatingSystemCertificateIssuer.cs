@@ -62,7 +62,7 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         CertificateKeyPair root, ByteString requestPem, CertificateSubject subject, DateTimeOffset notBefore, DateTimeOffset notAfter)
     {
         PublicKey key = CheckedRequests.Remove(requestPem, out PublicKey? known) ? known : OpenRequest(requestPem).PublicKey;
-        OpenedRoot issuer = OpenedRoots.GetValue(root, OpenRoot);
+        OpenedRoot issuer = OpenedRoots.GetValue(root, static pair => OpenRoot(pair.CertificatePem, OpenKey(pair.KeyPem)));
         var certificate = new CertificateRequest(subject.Encode(), key, HashAlgorithmName.SHA256);
         lock (issuer)
         {
@@ -177,6 +177,31 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return ToPem(request.CreateSigningRequestPem());
     }
 
+    /// <summary>Checks a root and prepares it for signatures. The result owns the key. After an error, the key is disposed.</summary>
+    internal static OpenedRoot OpenRoot(ByteString certificatePem, AsymmetricAlgorithm key)
+    {
+        IReadOnlyList<X509Certificate2> roots = [];
+        try
+        {
+            roots = PemCertificates.Read(certificatePem, "root certificate");
+            var opened = new OpenedRoot(roots[0], Generator(key));
+
+            // One signature shows that peers will accept all signatures of this key.
+            var probe = new CertificateRequest(opened.Certificate.SubjectName, opened.Signer.PublicKey, HashAlgorithmName.SHA256);
+            using X509Certificate2 signed = probe.Create(
+                probe.SubjectName, opened.Signer, DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch, NewSerial());
+            return CertificateSignature.Verify(signed, opened.Certificate)
+                ? opened
+                : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
+        }
+        catch
+        {
+            key.Dispose();
+            DisposeAll(roots);
+            throw;
+        }
+    }
+
     private static NodeCertificateInfo Read(X509Certificate2 certificate, IReadOnlyList<X509Certificate2> authorities)
     {
         CertificateSubject subject = CertificateSubject.Read(certificate);
@@ -193,19 +218,6 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
         return new NodeCertificateInfo(subject.CommonName, role, subject.Organization, certificate.NotBefore.ToUniversalTime(),
             certificate.NotAfter.ToUniversalTime(), ByteString.CopyFrom(certificate.IssuerName.RawData),
             issuer is null ? ByteString.Empty : ByteString.CopyFrom(issuer.PublicKey.ExportSubjectPublicKeyInfo()));
-    }
-
-    private static OpenedRoot OpenRoot(CertificateKeyPair root)
-    {
-        var opened = new OpenedRoot(PemCertificates.Read(root.CertificatePem, "root certificate")[0], Generator(OpenKey(root.KeyPem)));
-
-        // One signature shows that peers will accept all signatures of this key.
-        var probe = new CertificateRequest(opened.Certificate.SubjectName, opened.Signer.PublicKey, HashAlgorithmName.SHA256);
-        using X509Certificate2 signed = probe.Create(
-            probe.SubjectName, opened.Signer, DateTimeOffset.UnixEpoch, DateTimeOffset.UnixEpoch, NewSerial());
-        return CertificateSignature.Verify(signed, opened.Certificate)
-            ? opened
-            : throw new SwarmException(SwarmErrorCode.FailedPrecondition, "the root key does not belong to the root certificate");
     }
 
     // Encodes a certificate (RFC 5280 §4.1). CertificateRequest.Create gives the same bytes, but it also loads them, which is slow.
@@ -414,5 +426,5 @@ public sealed class OperatingSystemCertificateIssuer : CertificateIssuer
     }
 
     // Lock this object to use it: certificates and keys of .NET are not thread-safe.
-    private sealed record OpenedRoot(X509Certificate2 Certificate, X509SignatureGenerator Signer);
+    internal sealed record OpenedRoot(X509Certificate2 Certificate, X509SignatureGenerator Signer);
 }

@@ -18,7 +18,7 @@ namespace Swarm.Security;
 /// both sides check them with <see cref="Verify"/>. So tokens, roles, expiry, renewal, changes of the root and other clusters work as with
 /// real certificates.
 /// </remarks>
-internal sealed class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
+internal class SimulatedCertificateIssuer(SeededRandom random) : CertificateIssuer
 {
     private const string Prefix = "-----BEGIN SIMULATED ";
 

@@ -38,6 +38,18 @@ public sealed class ClientsServiceTests
     }
 
     [Fact]
+    public void Create_SeveralClients_OpensTheAuthorityOnce()
+    {
+        _world.Create("alice");
+        CertificateKeyPair first = _world.Manager.Issuer.Roots[^1];
+        _world.Manager.Issuer.Roots.Clear();
+
+        _world.Create("bob");
+
+        Assert.Same(first, Assert.Single(_world.Manager.Issuer.Roots));
+    }
+
+    [Fact]
     public void Create_ReadOnlyClient_CannotWrite()
     {
         var control = new Control.ControlClient(_world.Connect(_world.Create("bob", isReadOnly: true)));

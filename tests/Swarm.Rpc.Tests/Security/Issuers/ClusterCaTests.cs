@@ -126,6 +126,18 @@ public class ClusterCaTests
         Assert.Equal(SwarmErrorCode.FailedPrecondition, e.Code);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void OpenRoot_WrongKeyOrNoCertificate_DisposesTheKey(bool hasCertificate)
+    {
+        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+
+        Assert.Throws<SwarmException>(() => OperatingSystemCertificateIssuer.OpenRoot(hasCertificate ? _ca.CertificatePem : ByteString.Empty, key));
+
+        Assert.Throws<ObjectDisposedException>(key.ExportPkcs8PrivateKey);
+    }
+
     [Fact]
     public void IssueNodeCertificate_RequestThatFailedItsCheck_IsRejected()
     {
