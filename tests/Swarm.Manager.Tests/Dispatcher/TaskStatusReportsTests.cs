@@ -76,6 +76,31 @@ public sealed class TaskStatusReportsTests
     }
 
     [Fact]
+    public void Add_512MiBAreWaiting_IsRejectedUntilAWriteEnds()
+    {
+        ClusterTask large = TestObjects.Task("large", "n1");
+        large.Spec.Container.Env.Add(new string('x', 1024 * 1024));
+        _state.Put(large);
+        long request = 0;
+        void AssertRoomFor(int reports)
+        {
+            for (int i = 0; i < reports; i++)
+            {
+                Add(++request, "large");
+            }
+
+            Assert.Equal(SwarmErrorCode.Unavailable, Assert.Throws<SwarmException>(() => Add(++request, "t1")).Code);
+        }
+
+        // The two writes in flight do not count.
+        AssertRoomFor(512 + 2);
+        _reports.OnPosted(Posts()[0].Id, null, _state.Now);
+        AssertRoomFor(1);
+        _reports.Clear(ReactorErrors.NotLeader());
+        AssertRoomFor(512 + 2);
+    }
+
+    [Fact]
     public void Clear_WaitingReports_AreRejectedAndTheirResultsIgnored()
     {
         Add(1, "t1");

@@ -9,7 +9,7 @@ using Swarm.Simulation;
 
 namespace Swarm.Manager.Tests.Forwarding;
 
-/// <summary>Three managers with the same service behind their forwarding. The test sets the leader.</summary>
+/// <summary>Three managers with the same service behind their forwarding, by default <see cref="TalkService"/>. The test sets the leader.</summary>
 internal sealed class ForwardingWorld
 {
     private const AllowedCallers Everyone = AllowedCallers.Anyone | AllowedCallers.Client | AllowedCallers.ReadOnlyClient;
@@ -20,14 +20,14 @@ internal sealed class ForwardingWorld
     private readonly Mailbox _test;
     private int _clients;
 
-    public ForwardingWorld(ulong seed = 1, Action<LeaderForwardingOptions>? configure = null)
+    public ForwardingWorld(ulong seed = 1, Action<LeaderForwardingOptions>? configure = null, Func<int, ServerServiceDefinition>? bind = null)
     {
         Loop = new SimulationLoop(seed);
         Network = new SimulatedNetwork(Loop);
         _ca = ClusterCa.Create(_issuer, Loop.Now);
         _rpc = new InMemoryNetwork(new InMemoryNetworkOptions { Policy = Network, Issuer = _issuer });
         _test = Loop.AddHost("test").Create("test");
-        Managers = [.. Enumerable.Range(0, 3).Select(i => new Manager(this, i, configure))];
+        Managers = [.. Enumerable.Range(0, 3).Select(i => new Manager(this, i, configure, bind))];
     }
 
     public SimulationLoop Loop { get; }
@@ -92,7 +92,7 @@ internal sealed class ForwardingWorld
 
     internal sealed class Manager
     {
-        public Manager(ForwardingWorld world, int number, Action<LeaderForwardingOptions>? configure)
+        public Manager(ForwardingWorld world, int number, Action<LeaderForwardingOptions>? configure, Func<int, ServerServiceDefinition>? bind)
         {
             Host = world.Loop.AddHost($"host{number}");
             Mailbox rpc = Host.Create("rpc");
@@ -103,7 +103,7 @@ internal sealed class ForwardingWorld
             var options = new LeaderForwardingOptions();
             configure?.Invoke(options);
             Forwarding = new LeaderForwarding(Directory, on.CreateConnector(RpcTrust.Mutual(credentials)), Host.Create("forwarding"), options);
-            ServerServiceDefinition service = Forwarding.Wrap(Service.Bind());
+            ServerServiceDefinition service = Forwarding.Wrap(bind?.Invoke(number) ?? Service.Bind());
             on.Listen($"host{number}:4242", [service], credentials, rpc, new InMemoryListenOptions { Roles = static _ => Everyone });
             on.Listen("local", [service], credentials, rpc, new InMemoryListenOptions { IsLocal = true, Roles = static _ => Everyone });
             Local = on.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager).Invoker;
