@@ -8,7 +8,9 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
 {
     private readonly Lock _gate = new();
     private readonly Queue<Action> _work = new();
-    private readonly SemaphoreSlim? _wake;
+    
+    // A SemaphoreSlim would spin before it sleeps, and so take the processor from the threads that produce the next work.
+    private readonly AutoResetEvent? _wake;
     private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _running;
     private bool _stopped;
@@ -19,7 +21,7 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
     {
         if (ownThread is not null)
         {
-            _wake = new SemaphoreSlim(0);
+            _wake = new AutoResetEvent(false);
             new Thread(RunThread) { IsBackground = true, Name = ownThread }.Start();
         }
     }
@@ -72,7 +74,7 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
     {
         if (_wake is not null)
         {
-            _wake.Release();
+            _wake.Set();
         }
         else
         {
@@ -84,7 +86,7 @@ internal sealed class RaftWorkQueue : IRaftWorkQueue, IAsyncDisposable
     {
         while (true)
         {
-            _wake!.Wait();
+            _wake!.WaitOne();
             RunAll();
             lock (_gate)
             {
