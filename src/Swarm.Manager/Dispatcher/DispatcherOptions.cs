@@ -48,6 +48,13 @@ public sealed class DispatcherOptions
     public int AssignmentBatchChanges { get; set; } = 100;
 
     /// <summary>
+    /// How many assignment messages this manager sends in each second, to all its nodes together. 50 changes count as one more message. After
+    /// a quiet time, the messages of two seconds are sent at once. The changes of waiting nodes are combined, so a large deployment needs
+    /// fewer messages and does not delay heartbeats. Each processor of a manager can handle about 500. Minimum: 1. Default: 1,000.
+    /// </summary>
+    public int AssignmentMessagesPerSecond { get; set; } = 1_000;
+
+    /// <summary>
     /// The maximum size of an assignment message in bytes. Range: 64 KiB to 4 MiB. Default: 3 MiB. The first message to a node can be
     /// larger, because it must contain all tasks of the node. Agents accept larger messages. Servers must allow them with
     /// <c>RpcServerOptions.MaxSendSize</c>.
@@ -120,6 +127,7 @@ public sealed class DispatcherOptions
         OptionCheck.AtLeast(MaxRegistrations, 1, nameof(MaxRegistrations));
         OptionCheck.Positive(RegistrationWindow, nameof(RegistrationWindow));
         OptionCheck.AtLeast(AssignmentBatchChanges, 1, nameof(AssignmentBatchChanges));
+        OptionCheck.AtLeast(AssignmentMessagesPerSecond, 1, nameof(AssignmentMessagesPerSecond));
         OptionCheck.Range(AssignmentMessageBytes, 64 * 1024, SwarmDefaults.MaxMessageSize, nameof(AssignmentMessageBytes));
         OptionCheck.AtLeast(MaxStatusQueue, 1, nameof(MaxStatusQueue));
         OptionCheck.AtLeast(MaxWriteItems, 1, nameof(MaxWriteItems));

@@ -55,6 +55,30 @@ public sealed class DispatcherAssignmentTests
     }
 
     [Fact]
+    public void ManyNodes_GetTasksAllTheTime_TheirMessagesAreLimitedAndCombined()
+    {
+        var h = new DispatcherHarness(new DispatcherOptions { AssignmentMessagesPerSecond = 10 });
+        string[] nodes = [.. Enumerable.Range(0, 40).Select(i => h.State.Put(TestObjects.Node($"n{i}")).Id)];
+        h.Lead();
+        long[] streams = [.. nodes.Select(node => h.OpenAssignments(node, h.Register(node)))];
+        Assert.InRange(h.Assignments.Count, 20, 21);
+
+        h.Core.OnStreamClosed(streams[^1], h.Now);
+        for (int round = 0; round < 20; round++)
+        {
+            Array.ForEach(nodes, node => h.State.Put(TestObjects.Task($"{node}-{round}", node)));
+            h.Commit();
+            h.Advance(TimeSpan.FromMilliseconds(200));
+        }
+
+        Assert.InRange(h.Assignments.Count, 50, 61);
+        h.Advance(TimeSpan.FromSeconds(8));
+        Assert.Equal(
+            streams.Select(stream => stream == streams[^1] ? 0 : 20),
+            streams.Select(stream => h.Assignments.Where(sent => sent.Stream == stream).Sum(static sent => sent.Message.Changes.Count)));
+    }
+
+    [Fact]
     public void Open_NoTasks_SendsAnEmptyCompleteSet()
     {
         Open();

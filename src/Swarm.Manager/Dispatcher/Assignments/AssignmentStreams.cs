@@ -17,6 +17,12 @@ namespace Swarm.Manager;
 /// <param name="secrets">The data of secrets that have a driver. Null if there are none.</param>
 internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOutputs outputs, DriverSecrets? secrets = null)
 {
+    // This many changes need as much processor time as a message and the report that follows it.
+    private const double ChangesPerMessage = 50;
+
+    private static readonly TimeSpan Burst = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan QueueInterval = TimeSpan.FromMilliseconds(10);
+
     private readonly SortedDictionary<string, AssignmentStream> _byNode = new(StringComparer.Ordinal);
     private readonly Dictionary<long, AssignmentStream> _byNumber = [];
     private readonly DependentNodes _dependents = new();
@@ -27,8 +33,12 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     // Nodes with new marks since the last flush. So a change causes no work for other nodes.
     private readonly InsertionOrderSet<string> _markedNodes = new();
 
+    // A token bucket limits the messages of all streams together. Meanwhile, the changes of each waiting node are combined.
+    private readonly Queue<AssignmentStream> _queue = new();
+    private DateTimeOffset _nextMessage;
+
     /// <summary>The time of the next <see cref="OnTimer"/> call. Null if no timer is set.</summary>
-    public DateTimeOffset? NextTimer => _timers.Next;
+    public DateTimeOffset? NextTimer => TimerQueue.Earliest(_timers.Next, _queue.Count > 0 ? _nextMessage + QueueInterval : null);
 
     /// <summary>Opens the stream of a node, and closes its previous stream. The first message contains all assignments.</summary>
     /// <param name="number">The number of the stream.</param>
@@ -159,6 +169,15 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     /// <summary>Processes all timers that are due.</summary>
     public void OnTimer(IStoreReader view, DateTimeOffset now)
     {
+        while (_nextMessage <= now && _queue.TryDequeue(out AssignmentStream? stream))
+        {
+            stream.IsQueued = false;
+            if (!stream.IsPaused && _byNumber.ContainsKey(stream.Number))
+            {
+                Send(stream, view, now);
+            }
+        }
+
         while (_timers.TryTakeDue(now, out string nodeId))
         {
             Flush(_byNode[nodeId], view, now);
@@ -196,7 +215,7 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
     private void Flush(AssignmentStream stream, IStoreReader view, DateTimeOffset now)
     {
         bool first = stream.Sequence == 0;
-        if (stream.Busy || stream.IsPaused || (!first && stream.Set.MarkedCount == 0))
+        if (stream.Busy || stream.IsPaused || stream.IsQueued || (!first && stream.Set.MarkedCount == 0))
         {
             return;
         }
@@ -209,6 +228,20 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         }
 
         _timers.Cancel(stream.NodeId);
+        if (_queue.Count == 0 && _nextMessage <= now)
+        {
+            Send(stream, view, now);
+        }
+        else
+        {
+            stream.IsQueued = true;
+            _queue.Enqueue(stream);
+        }
+    }
+
+    private void Send(AssignmentStream stream, IStoreReader view, DateTimeOffset now)
+    {
+        bool first = stream.Sequence == 0;
         List<AssignmentChange> changes = stream.Set.TakeChanges(view, options.AssignmentMessageBytes, complete: first);
         stream.MoreToSend = stream.Set.MarkedCount > 0;
         if (!first && changes.Count == 0)
@@ -225,6 +258,8 @@ internal sealed class AssignmentStreams(DispatcherOptions options, DispatcherOut
         message.Changes.AddRange(changes);
         stream.Busy = true;
         stream.LastSent = now;
+        _nextMessage = (_nextMessage > now - Burst ? _nextMessage : now - Burst)
+            + TimeSpan.FromSeconds((1 + (changes.Count / ChangesPerMessage)) / options.AssignmentMessagesPerSecond);
         outputs.Send(stream.Number, message);
     }
 }
@@ -267,6 +302,9 @@ internal sealed class AssignmentStream(long number, string nodeId, DriverSecrets
 
     /// <summary>True while a message is being written.</summary>
     public bool Busy { get; set; }
+
+    /// <summary>True while the next message waits for the messages of other nodes.</summary>
+    public bool IsQueued { get; set; }
 
     /// <summary>True while the node must not get any assignments.</summary>
     public bool IsPaused { get; set; }
