@@ -150,11 +150,12 @@ public static class RpcErrors
     /// </summary>
     /// <param name="code">The error code.</param>
     /// <param name="text">The error message.</param>
+    /// <param name="nodeId">The node that the message must name. Needed if another manager can have forwarded the call.</param>
     /// <returns>True if the node was removed.</returns>
-    internal static bool IsNodeRemovedError(SwarmErrorCode code, string text)
+    internal static bool IsNodeRemovedError(SwarmErrorCode code, string text, string? nodeId = null)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return code == SwarmErrorCode.PermissionDenied && text.Contains(RemovedNode, StringComparison.Ordinal);
+        return code == SwarmErrorCode.PermissionDenied && text.Contains(nodeId is null ? RemovedNode : $"node {nodeId}{RemovedNode}", StringComparison.Ordinal);
     }
 
     private static string Encode(object? value) =>

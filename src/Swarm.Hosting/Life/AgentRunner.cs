@@ -127,7 +127,7 @@ internal sealed class AgentRunner(
             return;
         }
 
-        bool isRejected = RpcErrors.IsNodeRemovedError(code, reason);
+        bool isRejected = RpcErrors.IsNodeRemovedError(code, reason, context.Credentials.Current?.NodeId);
         telemetry.SessionLost(reason);
         if (!isRejected)
         {

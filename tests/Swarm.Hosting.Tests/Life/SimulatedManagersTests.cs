@@ -50,6 +50,12 @@ public sealed class SimulatedManagersTests
     [InlineData(13873UL)]
     public void FormerlyFailedScenario_EndsAsCommandedLast(ulong seed) => Assert.Null(new SimulatedScenario(seed) { LosesDirectories = false }.Run().Error);
 
+    /// <summary>A removed manager forwarded the calls of a new manager, and returned the rejection that was meant for itself.</summary>
+    [Theory]
+    [InlineData(111441UL)]
+    [InlineData(117463UL)]
+    public void ManagerIsRemovedWhileAnotherJoins_OnlyTheFirstThinksThatItWasRemoved(ulong seed) => Assert.Null(new SimulatedScenario(seed).Run().Error);
+
     /// <summary>The machine has the same options as before. Nobody demotes its former node.</summary>
     [Theory]
     [InlineData(1UL)]

@@ -155,8 +155,15 @@ internal sealed class ForwardedCall
     }
 
     /// <summary>Converts an error of the leader to the error of this call.</summary>
-    private static RpcException ToCallError(RpcException error) =>
-        new(new Status(error.StatusCode, error.Status.Detail), ForwardedHeaders.ForResponse(error.Trailers));
+    private RpcException ToCallError(RpcException error)
+    {
+        // If the leader has rejected this manager, the caller must not think that its own node was removed.
+        SwarmErrorCode code = RpcErrors.ToErrorCode(error.StatusCode);
+        return RpcErrors.IsNodeRemovedError(code, error.Status.Detail)
+            && !RpcErrors.IsNodeRemovedError(code, error.Status.Detail, _context.GetCaller().NodeId)
+            ? RpcErrors.ToRpcException(new SwarmException(SwarmErrorCode.Unavailable, "this manager is no longer in the cluster. Try another manager"))
+            : new(new Status(error.StatusCode, error.Status.Detail), ForwardedHeaders.ForResponse(error.Trailers));
+    }
 
     private void CopyTrailers(Metadata trailers) => ForwardedHeaders.Copy(trailers, _context.ResponseTrailers);
 

@@ -101,4 +101,17 @@ public sealed class ForwardedIdentityTests
     }
 
     private static ICallerIdentity Seen(ForwardingWorld world) => world.Managers[1].Service.Caller!;
+
+    [Theory]
+    [InlineData("worker", StatusCode.PermissionDenied)]
+    [InlineData("node1", StatusCode.Unavailable)]
+    public void LeaderRejectsARemovedNode_OnlyThisNodeLearnsThatItWasRemoved(string removed, StatusCode expected)
+    {
+        var world = new ForwardingWorld();
+        world.Lead(0);
+        world.Managers[0].Allowed = AllowedCallers.Worker | AllowedCallers.Manager;
+        world.Managers[0].RemovedNodes.Add(removed);
+
+        Assert.Equal(expected, world.Rejected(world.Client(to: 1), "hello").StatusCode);
+    }
 }

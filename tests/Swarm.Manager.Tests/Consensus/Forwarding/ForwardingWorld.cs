@@ -104,12 +104,17 @@ internal sealed class ForwardingWorld
             configure?.Invoke(options);
             Forwarding = new LeaderForwarding(Directory, on.CreateConnector(RpcTrust.Mutual(credentials)), Host.Create("forwarding"), options);
             ServerServiceDefinition service = Forwarding.Wrap(bind?.Invoke(number) ?? Service.Bind());
-            on.Listen($"host{number}:4242", [service], credentials, rpc, new InMemoryListenOptions { Roles = static _ => Everyone });
+            var remote = new InMemoryListenOptions { Roles = _ => Allowed, IsBlacklisted = RemovedNodes.Contains };
+            on.Listen($"host{number}:4242", [service], credentials, rpc, remote);
             on.Listen("local", [service], credentials, rpc, new InMemoryListenOptions { IsLocal = true, Roles = static _ => Everyone });
             Local = on.CreateConnector(RpcTrust.Unverified).Connect("local", SwarmRoleNames.Manager).Invoker;
         }
 
         public SimulatedHost Host { get; }
+
+        public AllowedCallers Allowed { get; set; } = Everyone;
+
+        public HashSet<string> RemovedNodes { get; } = [];
 
         public FakeLeaderDirectory Directory { get; } = new();
 
