@@ -12,9 +12,11 @@ try
         case [NodeGroup.Command]:
             NodeGroup.Serve();
             break;
-        case ["plot", .. var files, "--out", var folder]:
+        case ["plot", .. { Length: > 0 } files, "--out", var folder] when !args.Contains(""):
             ScalePlots.Write(files, folder);
             break;
+        case ["plot", ..]:
+            throw new ScaleException("plot needs CSV files and then a directory. Write: plot CSV... --out DIRECTORY");
         default:
             await ScaleRun.RunAsync(ScaleOptions.Parse(args));
             break;
@@ -22,7 +24,7 @@ try
 
     return 0;
 }
-catch (Exception e) when (e is ScaleException or RpcException or IOException)
+catch (Exception e) when (e is ScaleException or RpcException or IOException or UnauthorizedAccessException)
 {
     Console.Error.WriteLine($"Error: {e.Message}");
     return 1;

@@ -8,6 +8,8 @@ internal sealed class ScaleOptions
         usage: Agents (--swarmd PATH | --swarmkit PATH) [OPTION...] STEP...
                Agents plot CSV... --out DIRECTORY
 
+        plot draws the join and create steps (KIND wait) of files from --csv, with one line for each --name.
+
         Options:
           --swarmd PATH     the swarmd of this project
           --swarmkit PATH   the swarmd of SwarmKit
@@ -16,7 +18,7 @@ internal sealed class ScaleOptions
           --joins N         nodes that join or connect at the same time (default: 32)
           --all-states      report each state of a task in its own call. Default: only the last state
           --network         attach all services to one overlay network
-          --limit SECONDS   the time limit of each step (default: 300)
+          --limit SECONDS   the time limit of the start of the cluster, and of each step (default: 300)
           --csv FILE        also append the rows to this file
           --name NAME       the name of the manager program in the file and in plots
           --pause           print the process ids of the managers and wait for a line before each step, for profilers
@@ -26,7 +28,11 @@ internal sealed class ScaleOptions
           idle:SECONDS      nothing happens. The response times of heartbeats
           latency:N         N services with one task, one after the other. From create until the node receives the task
           create:N[:KIND]   a service with N tasks. From create until the manager has acknowledged the last state of a task
-                            KIND is wait (default), end, fail (and restart every 5 s) or hang (in STARTING)
+                            KIND sets the last state. The step ends when N tasks have reached this state
+                              wait   RUNNING (default)
+                              end    COMPLETE. The tasks end immediately and do not restart
+                              fail   FAILED. The tasks restart and fail again every 5 s, also during later steps
+                              hang   STARTING. The tasks never run
           drain:N           drains N nodes, until their tasks run on other nodes. From the start until a new task runs
           kill:N            disconnects N nodes. The same as drain, but the time starts when the first node is DOWN
           kill-leader       kills the leader, until all nodes have sessions and a new task runs. Needs 3 managers
@@ -62,7 +68,7 @@ internal sealed class ScaleOptions
         var rest = new Queue<string>(args);
         while (rest.TryDequeue(out string? word))
         {
-            string Value() => rest.TryDequeue(out string? value) ? value : throw new ScaleException($"{word} needs a value. See --help.");
+            string Value() => rest.TryDequeue(out string? value) && value != "" ? value : throw new ScaleException($"{word} needs a value. See --help.");
             switch (word)
             {
                 case "--swarmd" or "--swarmkit": (options.Program, options.IsSwarmKit) = (Value(), word == "--swarmkit"); break;
@@ -83,7 +89,7 @@ internal sealed class ScaleOptions
             : options.Steps is not [{ Name: "join" }, ..] ? throw new ScaleException("the first step must be join. See --help.")
             : options.Steps.Count(step => step.Name == "kill-leader") * 2 >= options.Managers
                 ? throw new ScaleException("a majority of the managers must remain after kill-leader. Increase --managers.")
-            : options;
+            : options.CheckNodeCounts();
     }
 
     private static ScaleStep ParseStep(string text) => text.Split(':') switch
@@ -91,11 +97,35 @@ internal sealed class ScaleOptions
         ["join" or "kill-leader"] => new(text, text, 0),
         [("join" or "idle" or "latency" or "create" or "drain" or "kill") and var name, var count] => new(text, name, Number(count)),
         ["create", var count, ("wait" or "end" or "fail" or "hang") and var kind] => new(text, "create", Number(count), kind),
+        ["idle"] => throw new ScaleException("idle needs a time. Write idle:SECONDS."),
+        ["latency" or "create" or "drain" or "kill"] => throw new ScaleException($"{text} needs a number. Write {text}:N."),
+        ["create", _, var kind] => throw new ScaleException($"'{kind}' is not a kind of task. Write wait, end, fail or hang."),
         _ => throw new ScaleException($"'{text}' is not an option or a step. See --help."),
     };
 
     private static int Number(string text) =>
         int.TryParse(text, out int number) && number > 0 ? number : throw new ScaleException($"'{text}' is not a number above 0. See --help.");
+
+    private ScaleOptions CheckNodeCounts()
+    {
+        (int waiting, int active) = (Nodes, 0);
+        foreach (ScaleStep step in Steps)
+        {
+            if (step.Name == "join")
+            {
+                int count = step.Count == 0 ? waiting : step.Count;
+                (waiting, active) = count > 0 && count <= waiting ? (waiting - count, active + count)
+                    : throw new ScaleException($"{step.Text} needs more nodes. {waiting} of {Nodes} nodes are left to join. Increase --nodes or join fewer.");
+            }
+            else if (step.Name is "drain" or "kill")
+            {
+                active = step.Count < active ? active - step.Count
+                    : throw new ScaleException($"{step.Text} would leave no node for the tasks. Active nodes before this step: {active}. Join more nodes.");
+            }
+        }
+
+        return this;
+    }
 }
 
 internal sealed record ScaleStep(string Text, string Name, int Count, string Kind = "wait");

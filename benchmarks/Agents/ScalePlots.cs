@@ -13,21 +13,26 @@ internal static class ScalePlots
 
     public static void Write(string[] files, string folder)
     {
-        Dictionary<string, string>[] rows = [.. files.Select(File.ReadAllLines).SelectMany(lines =>
-            lines.Skip(1).Select(line => lines[0].Split(',').Zip(line.Split(',')).ToDictionary()))];
+        Dictionary<string, string>[] rows = [.. files.SelectMany(Read)
+            .Where(row => row["step"].Split(':') is ["join" or "create", ..] and not [_, _, not "wait"])];
+        if (rows.Length == 0)
+        {
+            throw new ScaleException($"there is no join or create:N row in {string.Join(", ", files)}. Run these steps with --csv first.");
+        }
+
         string[] programs = [.. rows.Select(row => row["program"]).Distinct().Order(StringComparer.Ordinal)];
         Directory.CreateDirectory(folder);
-        foreach ((string step, string x, string work) in new[] { ("join", "nodes", "all nodes have joined"), ("create", "tasks", "all tasks run") })
+        foreach ((string step, string x, string work) in new[] { ("join", "nodes", "all nodes joined"), ("create", "tasks", "all tasks run") })
         {
             foreach ((string name, string y, string title) in new[]
             {
                 ("time", "total_wall_s", $"Seconds until {work}"),
-                ("processor", "total_manager_s", $"Processor seconds of the manager until {work}"),
+                ("processor", "total_manager_s", $"Manager CPU seconds until {work}"),
                 ("memory", "rss_mib", $"MiB of the manager when {work}"),
             })
             {
                 (double X, double Y)[][] lines = [.. programs.Select(program => rows
-                    .Where(row => row["program"] == program && row["step"].Split(':') is { Length: < 3 } parts && parts[0] == step)
+                    .Where(row => row["program"] == program && row["step"].Split(':')[0] == step)
                     .GroupBy(row => Number(row[x]), row => Number(row[y]))
                     .Select(same => (same.Key, same.Order().ElementAt(same.Count() / 2))).Order().ToArray())];
                 if (lines.Any(line => line.Length > 0))
@@ -40,7 +45,17 @@ internal static class ScalePlots
         }
     }
 
-    private static double Number(string text) => double.Parse(text, CultureInfo.InvariantCulture);
+    private static IEnumerable<Dictionary<string, string>> Read(string file)
+    {
+        string[] names = ScaleTable.CsvHeader.Split(',');
+        string[][] lines = [.. File.ReadLines(file).Where(line => line != "").Select(line => line.Split(','))];
+        return lines.Take(1).All(cells => cells.SequenceEqual(names)) && lines.All(cells => cells.Length == names.Length)
+            ? lines.Skip(1).Select(cells => names.Zip(cells).ToDictionary())
+            : throw new ScaleException($"'{file}' does not have the columns of this program. Use a file that --csv has written.");
+    }
+
+    private static double Number(string text) => double.TryParse(text, CultureInfo.InvariantCulture, out double number) ? number
+        : throw new ScaleException($"'{text}' is not a number. Use a file that --csv has written.");
 
     // Returns round values from 0 to at least the largest value.
     private static double[] Ticks(IEnumerable<double> values)

@@ -26,8 +26,16 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
 
     public static async Task RunAsync(ScaleOptions options)
     {
+        if (!options.Pauses)
+        {
+            // A killed child process would leave its diagnostic socket and pipes in TMPDIR. Perf maps do not need them.
+            Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics_IPC", "0");
+            Environment.SetEnvironmentVariable("DOTNET_EnableDiagnostics_Debugger", "0");
+        }
+
         using var cluster = new LoadedCluster(options);
         var run = new ScaleRun(options, cluster);
+        run._table.PrepareFile();
         await run.LimitAsync("the start", options.Limit, run.StartAsync);
         foreach (ScaleStep step in options.Steps)
         {
@@ -79,7 +87,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         _note = "";
         await (step.Name switch
         {
-            "join" => JoinAsync(step.Count == 0 ? options.Nodes : Math.Min(options.Nodes, _joined + step.Count)),
+            "join" => JoinAsync(step.Count == 0 ? options.Nodes : _joined + step.Count),
             "idle" => IdleAsync(step.Count),
             "latency" => MeasureLatencyAsync(step.Count),
             "create" => CreateAsync(step.Count, step.Kind),
@@ -103,7 +111,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
                 Idle(100 * processor / seconds), Idle((usage.Memory - _emptyMemory) / 1024.0 / nodes),
                 Idle((status.Bytes - _begin.Status.Bytes) / seconds / nodes),
             ],
-            status.Error is null ? _note : $"{_note} Last error: {status.Error}");
+            _note);
     }
 
     private async Task BeginAsync(Measured measured)
@@ -188,9 +196,7 @@ internal sealed class ScaleRun(ScaleOptions options, LoadedCluster cluster)
         _tasks += kind == "wait" ? replicas : 0;
     }
 
-    private HashSet<string> Retire(int count) => (_retired += count) < _joined
-        ? [.. Enumerable.Range(_retired - count, count).Select(ThinNode.NameOf)]
-        : throw new ScaleException($"no node would remain for the tasks. Drain or kill fewer than {_joined} nodes in all steps together.");
+    private HashSet<string> Retire(int count) => [.. Enumerable.Range((_retired += count) - count, count).Select(ThinNode.NameOf)];
 
     private async Task DrainAsync(int count)
     {

@@ -15,12 +15,16 @@ internal sealed class ScaleTable(ScaleOptions options)
     // The sums of all steps with the same name. With them, one run gives several points of a plot.
     private readonly Dictionary<string, (double Wall, double Manager)> _totals = [];
 
-    public void PrintHeader()
+    public static string CsvHeader => $"program,step,{string.Join(',', Columns.Select(column => column.Name))},total_wall_s,total_manager_s";
+
+    public void PrintHeader() => Print(options.Name, Columns.Select(column => column.Name), "");
+
+    /// <summary>Writes the header to a new CSV file. Throws if the file is not writable.</summary>
+    public void PrepareFile()
     {
-        Print(options.Name, Columns.Select(column => column.Name), "");
-        if (options.Csv is { } file && new FileInfo(file) is not { Exists: true, Length: > 0 })
+        if (options.Csv is { } file)
         {
-            File.WriteAllLines(file, [$"program,step,{string.Join(',', Columns.Select(column => column.Name))},total_wall_s,total_manager_s"]);
+            File.AppendAllLines(file, new FileInfo(file) is { Exists: true, Length: > 0 } ? [] : [CsvHeader]);
         }
     }
 
@@ -40,6 +44,6 @@ internal sealed class ScaleTable(ScaleOptions options)
     private static void Print(string title, IEnumerable<string> cells, string note)
     {
         string row = string.Concat(cells.Zip(Columns, (cell, column) => cell.PadLeft(Math.Max(column.Name.Length, 7) + 1)));
-        Console.WriteLine($"{title,-16}{row}".TrimEnd() + $"  {note.Trim()}".TrimEnd());
+        Console.WriteLine($"{title,-16}{row}".TrimEnd() + $"  {note}".TrimEnd());
     }
 }
