@@ -115,6 +115,19 @@ public sealed class LeaderReportsTests
     }
 
     [Fact]
+    public void LeaderFailsJustBeforeTheNextReport_TheNextLeaderStillHasOnePeriod()
+    {
+        _h.Register("n1");
+        Respond();
+
+        _h.Advance(TimeSpan.FromSeconds(0.9 + 5));
+        Assert.Empty(_h.Closed);
+        _h.Advance(TimeSpan.FromSeconds(0.1));
+
+        Assert.Equal(SwarmErrorCode.NotLeader, Assert.Single(_h.Closed).Code);
+    }
+
+    [Fact]
     public void LongPause_ClosesSessionsAndLink_AndReportsNoNodeAsSilent()
     {
         _h.Register("n1");
@@ -131,7 +144,7 @@ public sealed class LeaderReportsTests
     public void StateStaysBehind_ServesNoNodes_UntilItHasCaughtUp()
     {
         _h.Register("n1");
-        Wait(6, leaderIndex: 50, ownIndex: 49);
+        Wait(7, leaderIndex: 50, ownIndex: 49);
         OpenLink();
         Respond(leaderIndex: 60, ownIndex: 49);
         _h.OpenSession("n2");

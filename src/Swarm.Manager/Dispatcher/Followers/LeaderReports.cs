@@ -78,7 +78,8 @@ internal sealed class LeaderReports(Heartbeats heartbeats, DispatcherOutputs out
             return false;
         }
 
-        (_awaitedIndex, _deadline) = (leaderIndex, now + heartbeats.Period);
+        // The leader can fail just before the next report.
+        (_awaitedIndex, _deadline) = (leaderIndex, now + heartbeats.ReportPeriod + heartbeats.Period);
         return true;
     }
 
