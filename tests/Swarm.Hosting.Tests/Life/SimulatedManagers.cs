@@ -263,6 +263,7 @@ internal sealed partial class SimulatedManagers : IManagerDiscovery, IDisposable
             && Nodes.All(static n => n.Command.IsCompleted && n.Place.State.HasState == n.Node.Consensus is not null)
             && Nodes.Select(static n => n.Node.Consensus?.Node.Members).OfType<ConfState>().All(group =>
                 group.Learners.Count == 0 && group.Voters.Count == managers
+                && !Nodes.Any(n => n.Role != NodeRole.Manager && n.Node.Consensus is { } demoted && group.Voters.Contains(demoted.RaftId))
                 && group.Voters.Count(id => id != own && !_lost.Contains(id)) > managers / 2);
     }
 

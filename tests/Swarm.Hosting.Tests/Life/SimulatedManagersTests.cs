@@ -56,6 +56,10 @@ public sealed class SimulatedManagersTests
     [InlineData(117463UL)]
     public void ManagerIsRemovedWhileAnotherJoins_OnlyTheFirstThinksThatItWasRemoved(ulong seed) => Assert.Null(new SimulatedScenario(seed).Run().Error);
 
+    /// <summary>The remaining manager knew about the removal only from a snapshot.</summary>
+    [Fact]
+    public void ManagerIsDemotedAndPromotedWhileOff_AllOthersAreReplaced_JoinsAgain() => Assert.Null(new SimulatedScenario(155555).Run().Error);
+
     /// <summary>The machine has the same options as before. Nobody demotes its former node.</summary>
     [Theory]
     [InlineData(1UL)]

@@ -293,7 +293,7 @@ public sealed class ManagerStateDirectory
         // The log already contains this change, but it is applied later. Remove the other members now, so that the manager does not wait
         // for them.
         RaftMember[] lost = [.. found.Members.All.Concat(members.All).Where(m => m.RaftId != self)];
-        found.Members.Reset([own], [.. lost.Select(static m => m.RaftId), .. members.RemovedIds]);
+        found.Members.Reset([own], lost.Select(static m => m.RaftId).Union(members.RemovedIds));
         found.SaveMembers();
         return new ManagerDisk(found.Log, found.Identity, state, found.Keys, _members, found.Members)
         {

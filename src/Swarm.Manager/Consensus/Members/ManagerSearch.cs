@@ -167,6 +167,14 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
     private void OnResponse(ExchangeResponse response)
     {
         RaftMemberTable members = consensus.Members;
+
+        // All managers that this manager knows can have been replaced. So this report also counts from an unknown manager.
+        if (response.RemovedByMajority)
+        {
+            members.ReportRemovedByMajority();
+            return;
+        }
+
         if (response.RaftId == consensus.RaftId || members.Find(response.RaftId) is not { } peer)
         {
             return;
@@ -178,11 +186,7 @@ internal sealed class ManagerSearch(ManagerConsensus consensus, string address, 
             members.ReportAddress(response.RaftId, response.Addr);
         }
 
-        if (response.RemovedByMajority)
-        {
-            members.ReportRemovedByMajority();
-        }
-        else if (response.Removed)
+        if (response.Removed)
         {
             members.ReportRemoved(response.RaftId, withNode: false);
         }

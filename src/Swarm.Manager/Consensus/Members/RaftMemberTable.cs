@@ -202,7 +202,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
 
     /// <summary>Replaces all members, for example with the members of a snapshot or of a join response.</summary>
     /// <param name="members">The new members.</param>
-    /// <param name="removed">Raft ids that must not be used again.</param>
+    /// <param name="removed">Raft ids that must not be used again. An id is listed twice if a majority agreed to its removal.</param>
     public void Reset(IEnumerable<RaftMember> members, IEnumerable<ulong> removed)
     {
         ArgumentNullException.ThrowIfNull(members);
@@ -216,9 +216,10 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
                 Store(member, before.GetValueOrDefault(member.RaftId));
             }
 
+            var listed = new HashSet<ulong>();
             foreach (ulong id in removed)
             {
-                _removed.TryAdd(id, false);
+                _removed[id] = !listed.Add(id) || _removed.GetValueOrDefault(id);
             }
         }
 
@@ -246,7 +247,7 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
 
     /// <summary>
     /// Returns whether a majority agreed to the removal of a member. Also false if this manager does not know it, because it got the removal
-    /// with a snapshot, or because a SwarmKit manager was the leader.
+    /// from a SwarmKit manager, or with the snapshot of an earlier version.
     /// </summary>
     internal bool IsRemovedByMajority(ulong id)
     {
@@ -318,7 +319,9 @@ internal sealed class RaftMemberTable : IRaftPeerResolver
     {
         lock (_gate)
         {
-            return new ClusterSnapshot { Members = { _members.Values }, Removed = { _removed.Keys } };
+            // SwarmKit's format has no field for the kind of a removal. SwarmKit and earlier versions ignore a repeated id.
+            IEnumerable<ulong> byMajority = _removed.Where(static r => r.Value).Select(static r => r.Key);
+            return new ClusterSnapshot { Members = { _members.Values }, Removed = { _removed.Keys, byMajority } };
         }
     }
 

@@ -34,6 +34,7 @@ public sealed class ForceNewClusterTests
             RaftMember self = Assert.Single(running.Consensus.Members.All);
             Assert.Equal(new RaftMember { RaftId = 1, NodeId = "node1", Addr = NewAddress }, self);
             Assert.Equal([2UL, 3UL, 4UL], running.Consensus.Members.RemovedIds);
+            Assert.False(running.Consensus.Members.IsRemovedByMajority(2));
 
             Mailbox work = running.Host.Create("test");
             loop.Run(work, () => running.Writer.SubmitAsync("create", tx => tx.Create(new Secret

@@ -9,6 +9,19 @@ namespace Swarm.Manager.Tests.Consensus;
 public sealed class RaftMemberTableTests
 {
     [Fact]
+    public void Snapshot_KeepsWhetherAMajorityAgreedToARemoval()
+    {
+        var (sender, receiver) = (new RaftMemberTable(), new RaftMemberTable());
+        sender.Remove(8);
+        sender.Remove(9, byMajority: true);
+
+        receiver.Reset([], sender.ToSnapshot().Removed);
+
+        Assert.Equal([8UL, 9UL], receiver.RemovedIds);
+        Assert.Equal((false, true), (receiver.IsRemovedByMajority(8), receiver.IsRemovedByMajority(9)));
+    }
+
+    [Fact]
     public void Removed_OnlyOnceMostOfTheOthersSaySo()
     {
         var members = new RaftMemberTable();
