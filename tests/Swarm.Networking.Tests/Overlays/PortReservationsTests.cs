@@ -8,6 +8,9 @@ using Swarm.Networking.Overlays;
 namespace Swarm.Networking.Tests.Overlays;
 
 /// <summary>Tests which published ports a host reserves.</summary>
+/// <remarks>No other test runs at the same time. While it starts a program, the child process would keep closed sockets open for a moment.</remarks>
+[CollectionDefinition(nameof(PortReservationsTests), DisableParallelization = true)]
+[Collection(nameof(PortReservationsTests))]
 public sealed class PortReservationsTests
 {
     [Fact]
