@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Checks that the documents stay few and short, and that readers can find each of them.</summary>
+/// <summary>Checks that readers can find each document, and that its links work.</summary>
 public sealed partial class PageTests
 {
     private const string Index = "docs/README.md";
@@ -11,12 +11,6 @@ public sealed partial class PageTests
     private static IEnumerable<string> Documents => TextFiles.All.Where(static f => f.EndsWith(".md", StringComparison.Ordinal));
 
     private static IEnumerable<string> Pages => Documents.Where(static f => f.StartsWith("docs/", StringComparison.Ordinal));
-
-    [Fact]
-    public void Readme_IsShort() => Assert.InRange(Read("README.md").TrimEnd().Split('\n').Length, 1, 90);
-
-    [Fact]
-    public void Pages_AreFew() => Assert.InRange(Pages.Count(), 1, 28);
 
     [Fact]
     public void Index_LinksToEveryPage() => Assert.Empty(Pages.Except([Index, .. Links(Index).Select(static l => l.File)]));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 namespace Swarm.Architecture.Tests;
 
-/// <summary>Lists the text files of the project that git knows.</summary>
+/// <summary>Lists the text files of the project.</summary>
 internal static class TextFiles
 {
     private static readonly string[] TextEndings =
@@ -13,17 +13,8 @@ internal static class TextFiles
     private const string Xterm = "src/Swarm.Dashboard/Page/xterm/";
 
     /// <summary>Gets the ordered paths, relative to the root of the repository.</summary>
-    public static IReadOnlyList<string> All { get; } = Find();
-
-    private static string[] Find()
-    {
-        string[]? listed = Git.Run("ls-files", "--cached", "--others", "--exclude-standard");
-        Assert.NotNull(listed);
-        return [.. listed
+    public static IReadOnlyList<string> All { get; } =
+        [.. RepositoryRoot.Files("", "*").Select(RepositoryRoot.Relative)
             .Where(f => Array.Exists(TextEndings, e => f.EndsWith(e, StringComparison.Ordinal)))
-            .Where(f => !f.StartsWith(Xterm, StringComparison.Ordinal))
-            .Where(f => File.Exists(Path.Combine(RepositoryRoot.Path, f)))
-            .Distinct(StringComparer.Ordinal)
-            .Order(StringComparer.Ordinal)];
-    }
+            .Where(f => !f.StartsWith(Xterm, StringComparison.Ordinal))];
 }
